@@ -48,7 +48,7 @@ try {
     const { stdout } = await promisify(execFile)(process.execPath, args, { maxBuffer: 2 ** 28 })
     const seconds = (performance.now() - beganMs) / 1000
     const plan: { topics: { bytes: number | null; transactional: boolean | null }[] } = JSON.parse(stdout)
-    strictEqual(plan.topics.filter(topic => topic.bytes && topic.transactional === false).length, topics.topics)
+    strictEqual(plan.topics.filter(topic => topic.bytes && topic.transactional !== true).length, topics.topics)
     console.log(`${topics.topics} topics at ${values.rtt} ms: ${seconds.toFixed(1)} s, of which 5 s observe the rates`)
   }
 } finally {

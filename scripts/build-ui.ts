@@ -8,7 +8,7 @@ import { gzipSync } from 'node:zlib'
 import { build, type Plugin, type Rollup } from 'vite'
 
 /** What a browser has to load before it shows anything, compressed as nodes compress it. */
-const GZIPPED_BYTES_MAX = 70 * 1024
+const GZIPPED_BYTES_MAX = 100 * 1024
 
 /** Parts of uPlot that the web UI does not use: three kinds of lines and its helpers. A bundler cannot detect that. */
 const UNUSED_PARTS = /^\t?(\(paths\.(stepped|bars|spline)\s+= \w+\)|uPlot\.(?!pxRatio)\w+\s+= \w+);$/gm

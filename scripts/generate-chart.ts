@@ -1,4 +1,7 @@
-/** Updates the chart's version, rules and dashboard, then renders deploy/kubernetes from the chart. Needs Helm. */
+/**
+ * Updates the version in the Containerfile and the chart, and the chart's rules and dashboard. Then renders
+ * deploy/kubernetes from the chart. Needs Helm.
+ */
 import { writeFileSync } from 'node:fs'
 import { chartFiles, manifestFiles } from './chart/generated-files.ts'
 

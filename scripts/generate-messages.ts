@@ -5,14 +5,15 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { kafkaJars, NEWEST_KAFKA } from '../test/support/kafka/jars.ts'
+import { kafkaJars, LAST_KAFKA_3, NEWEST_KAFKA } from '../test/support/kafka/jars.ts'
 import { messageFiles, readDefinitions } from './messages/message-files.ts'
 import { generatedLine } from './messages/table-text.ts'
 
 const protocolFolder = fileURLToPath(new URL('../src/protocol/', import.meta.url))
 const mark = generatedLine('').split(':')[0] ?? ''
 
-const files = messageFiles(readDefinitions(process.argv[2] ?? (await kafkaJars(NEWEST_KAFKA))))
+const definitions = readDefinitions(process.argv[2] ?? (await kafkaJars(NEWEST_KAFKA)))
+const files = messageFiles(definitions, await kafkaJars(LAST_KAFKA_3))
 for (const path of readdirSync(protocolFolder, { recursive: true, encoding: 'utf8' })) {
   const isStale =
     path.endsWith('.ts') && !files.has(path) && readFileSync(join(protocolFolder, path), 'utf8').startsWith(mark)

@@ -35,8 +35,7 @@ const save = (column: Column, suffix: string, text: string): void =>
   writeFileSync(join(values.out, `${values.client ? 'client.' : ''}${nameOf(column)}${suffix}`), text)
 
 function onFailure({ nodes, sourceNode }: Site, column: Column): void {
-  for (const [id, node] of Object.entries({ ...nodes, ...(sourceNode && { source: sourceNode }) }))
-    save(column, `.${id}.log`, node.output)
+  for (const [id, node] of Object.entries({ ...nodes, source: sourceNode })) save(column, `.${id}.log`, node.output)
 }
 
 print(`LOCKSTEP_SEED=${seed}; transcripts, and the nodes' output after a failure, are in ${values.out}`)

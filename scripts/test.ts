@@ -32,6 +32,13 @@ import { durationLine, recordSeconds, secondsOf } from '../test/support/runner/s
 /** Suites are processes. More than two with Kafka clusters would starve the brokers on a two-core machine. */
 const SUITE_CONCURRENCY = 2
 const SUITE_TIMEOUT_MS = 8 * 60_000
+/**
+ * A file request can stay queued while all of libuv's threads sleep, until the next request wakes one. glibc before 2.41
+ * can lose the signal of a condition variable (its bug 25847). A suite that awaits only that request would hang.
+ */
+const WAKE_THREAD_POOL =
+  "if (process.getBuiltinModule('worker_threads').isMainThread) " +
+  "setInterval(() => process.getBuiltinModule('fs').access('/', () => {}), 5000).unref()"
 /** A unit test that takes this long hangs. */
 const UNIT_TIMEOUT_MS = 60_000
 const STAGES = ['check', 'unit', 'suites']
@@ -127,16 +134,16 @@ if (values.long) {
 }
 for (const line of changeLines()) diagnostic(line)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
-// The unit tests use one core, and take about as long as the quick set. Other runs need both cores for their brokers.
-const isUnitBeside = isQuick && values.only === undefined && values.concurrency === undefined
+// The unit tests use only one core.
+const isUnitBeside = (isQuick || isCi) && values.only === undefined && values.concurrency === undefined
 const unitBeside = isUnitBeside ? runStageProcess([import.meta.filename, '--only=unit']) : undefined
 if (unitBeside) diagnostic('the unit tests run beside the suites, and print their results last')
 else await runInProcess('unit', ['src/**/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
 const mayBeExtra = ({ name }: PlannedSuite) => values.concurrency === undefined && WITHOUT_KAFKA.includes(name)
-if (runs('suites'))
-  await runPool(suites, { concurrency: unitBeside ? 1 : concurrency, run: runSuite, mayBeExtra, hasIdleCore })
+if (runs('suites')) await runPool(suites, { concurrency, beside: unitBeside, run: runSuite, mayBeExtra, hasIdleCore })
 if (unitBeside) {
-  const { output, counts } = await unitBeside
+  const { output, counts, passed } = await unitBeside
+  for (const cell of passed.flatMap(name => cellsNamedIn(name))) provenCells.add(cell)
   reporter.write({ type: 'test:stdout', data: { file: import.meta.filename, message: output } })
   addCounts(counts)
 }
@@ -148,7 +155,7 @@ if (isCi && values.only === undefined && process.env['LOCKSTEP_REQUIRE_ALL'] !==
   }
 if (!isQuick && !values.long) for (const missing of missingForSuites()) diagnostic(`skipped ${missing}`)
 if (isQuick && values.only === undefined)
-  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 35 minutes')
+  diagnostic('`npm test -- --all` also runs the suites against real Kafka, which take about 45 minutes')
 for (const [label, key] of Object.entries(SUMMARY)) diagnostic(`${label} ${totals[key]}`)
 diagnostic(`duration_ms ${Math.round(performance.now() - startedMs)}`)
 reporter.end()
@@ -215,7 +222,7 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
   const suiteStartedMs = performance.now()
   diagnostic(`${label} starts at ${Math.round((suiteStartedMs - startedMs) / 1000)} s`)
   // run() has no `env` option before Node 24.14.
-  const setEnv = encodeURIComponent(`Object.assign(process.env, ${JSON.stringify(env)})`)
+  const preload = encodeURIComponent(`Object.assign(process.env, ${JSON.stringify(env ?? {})}); ${WAKE_THREAD_POOL}`)
   const events: AsyncIterable<TestEvent> = run({
     files: [fileOf(suite.name)],
     timeout: SUITE_TIMEOUT_MS,
@@ -223,7 +230,7 @@ async function runSuite(suite: PlannedSuite): Promise<void> {
     forceExit: true,
     ...(tests && { testNamePatterns: [tests] }),
     ...(without && { testSkipPatterns: [without] }),
-    ...(env && { execArgv: [`--import=data:text/javascript,${setEnv}`] }),
+    execArgv: [`--import=data:text/javascript,${preload}`],
   })
   const held: TestEvent[] = []
   let [hasPassed, hasMatch] = [true, tests === undefined]

@@ -1,4 +1,4 @@
-# Generated from the Helm chart and deploy/helm/manifests/apply-job.yaml. No Kubernetes cluster has run it (docs/kubernetes.md).
+# Generated from the Helm chart and deploy/helm/manifests/apply-job.yaml (docs/kubernetes.md).
 # Applies a links file to the node of standalone.yaml (docs/automation.md).
 # The Job needs a REST user:
 #   kubectl create secret generic lockstep-apply --from-literal=LOCKSTEP_USER=... --from-literal=LOCKSTEP_PASSWORD=...

@@ -1,4 +1,4 @@
-# Generated from the Helm chart and deploy/helm/manifests/joined.yaml. No Kubernetes cluster has run it (docs/kubernetes.md).
+# Generated from the Helm chart and deploy/helm/manifests/joined.yaml (docs/kubernetes.md).
 # Two Lockstep nodes that join an existing Kafka cluster as brokers 1000 and 1001 (docs/joining.md). Needs Kubernetes 1.28.
 # If a Kafka broker or controller has had one of these ids, change the 100 in node.id=100$(POD_INDEX) before the first start.
 # REST passwords are sent unencrypted. The chart can enable HTTPS.
@@ -93,6 +93,7 @@ spec:
         checksum/config: 881fb7bb5ee2d5be5076396d7ee689e5d42d4877c758394b2200ba62b979c26e
     spec:
       terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
         fsGroup: 1000

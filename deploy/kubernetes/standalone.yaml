@@ -1,4 +1,4 @@
-# Generated from the Helm chart and deploy/helm/manifests/standalone.yaml. No Kubernetes cluster has run it (docs/kubernetes.md).
+# Generated from the Helm chart and deploy/helm/manifests/standalone.yaml (docs/kubernetes.md).
 # One standalone node, for example at an edge site.
 # REST passwords are sent unencrypted, and the secret key is on the data volume. The chart can change both.
 # The secret lockstep-rest has a file "users" (docs/security.md): kubectl create secret generic lockstep-rest --from-file=users
@@ -69,6 +69,7 @@ spec:
         checksum/config: 04fcf8583234c612ca5cde5f871f66156e0b075d156b77db5e85bb6030f30662
     spec:
       terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
         fsGroup: 1000

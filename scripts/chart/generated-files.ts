@@ -12,7 +12,9 @@ const read = (path: string): string => readFileSync(pathOf(path), 'utf8')
 export function chartFiles(): Map<string, string> {
   const { version } = JSON.parse(read('package.json'))
   const rules = 'deploy/prometheus/lockstep-rules.yaml'
+  const containerfile = 'deploy/Containerfile'
   return new Map([
+    [containerfile, read(containerfile).replace(/^COPY lockstep-\S+/m, `COPY lockstep-${version}.tgz`)],
     [`${CHART}/Chart.yaml`, read(`${CHART}/Chart.yaml`).replace(/^(version|appVersion): .*/gm, `$1: ${version}`)],
     [`${CHART}/files/rules.yaml`, `# Copied from ${rules} by npm run generate:chart.\n${read(rules)}`],
     [`${CHART}/files/dashboard.json`, read('deploy/grafana/lockstep.json')],
@@ -28,9 +30,7 @@ export function manifestFiles(): Map<string, string> {
     readdirSync(pathOf(VALUES)).map(name => {
       const text = read(`${VALUES}/${name}`)
       const objects = renderChart({ values: parse(text), template: name === 'apply-job.yaml' ? name : undefined })
-      const head =
-        `# Generated from the Helm chart and ${VALUES}/${name}. ` +
-        `No Kubernetes cluster has run it (docs/kubernetes.md).\n`
+      const head = `# Generated from the Helm chart and ${VALUES}/${name} (docs/kubernetes.md).\n`
       // Kubernetes reads YAML 1.1.
       const body = objects.map(object => stringify(object, { version: '1.1', lineWidth: 0 })).join('---\n')
       return [`deploy/kubernetes/${name}`, `${head}${/^(#.*\n)*/.exec(text)?.[0]}${body}`]

@@ -16,7 +16,7 @@ export function commandsPage(): Page {
     sources: ['src/cli/command-table.ts', 'src/bin/node-commands.ts'],
     body: [
       'Commands call the REST API of a node, except `server`, `demo`, `kill-switch`, `uninstall`, `repair-reset-markers`, ' +
-        '`import`, `tail read`, `user hash` and `completion`. Exit codes: 0 success, 1 failure, 2 usage error, ' +
+        '`import`, `tail`, `user hash` and `completion`. Exit codes: 0 success, 1 failure, 2 usage error, ' +
         '3 partial failure or differences found, 4 node unreachable, 130 wait interrupted with Ctrl-C.',
       table(
         ['command', 'does'],

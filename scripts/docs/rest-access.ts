@@ -90,7 +90,7 @@ function urlOf(path: string, { parameters = [] }: Operation): string {
     name === 'cluster_id' ? FAKE_CLUSTER_ID : isNumber(name) ? '0' : encodeURIComponent(whole),
   )
   const query = parameters.filter(({ in: place, required }) => place === 'query' && required)
-  return `${filled}?${query.map(({ name }) => `${name}=${encodeURIComponent(`{${name}}`)}`).join('&')}`
+  return `${filled}?${query.map(({ name }) => `${name}=${isNumber(name) ? '0' : encodeURIComponent(`{${name}}`)}`).join('&')}`
 }
 
 /** A body with what is required; where topics are named or selected, one of each. */

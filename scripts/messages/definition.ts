@@ -167,9 +167,10 @@ function defaultText(field: JsonField, type: string, isComposed: boolean): strin
   return String(Number(value))
 }
 
-/** Parses one definition; undefined for a message that has no version left. */
-export function parseDefinition(text: string): MessageDefinition | undefined {
+/** Parses one definition; undefined for a message that has no version left. `versions` replaces its valid versions. */
+export function parseDefinition(text: string, versions?: string): MessageDefinition | undefined {
   const plain = text.replace(/^\s*\/\/.*$/gm, '').replace(/\s\/\/[^"\n]*$/gm, '')
   const json = JSON.parse(plain) as JsonMessage
-  return json.validVersions === 'none' ? undefined : new DefinitionReader(json).definition()
+  if (json.validVersions === 'none') return undefined
+  return new DefinitionReader({ ...json, validVersions: versions ?? json.validVersions }).definition()
 }

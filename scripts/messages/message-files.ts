@@ -4,6 +4,7 @@
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseVersions } from '../../src/protocol/schema/version-range.ts'
 import { type MessageDefinition, parseDefinition } from './definition.ts'
 import { jarEntries } from './jar-entries.ts'
 import { arrayText, callText, generatedLine, importLine, type TableFile, tableFileText } from './table-text.ts'
@@ -45,21 +46,41 @@ const COORDINATORS: Readonly<Record<string, string>> = {
 interface SourcedDefinition {
   readonly jar: string
   readonly definition: MessageDefinition
+  readonly json: string
 }
 
 /** Reads all definitions out of the jars of one Kafka version. */
-export function readDefinitions(jarFolder: string): SourcedDefinition[] {
+export function readDefinitions(jarFolder: string, jars = JARS): SourcedDefinition[] {
   const found: SourcedDefinition[] = []
-  for (const [jar, folder] of Object.entries(JARS)) {
+  for (const [jar, folder] of Object.entries(jars)) {
     const file = readdirSync(jarFolder).find(name => name.startsWith(`${jar}-`) && /^-\d/.test(name.slice(jar.length)))
     if (file === undefined) throw new Error(`no ${jar} jar in ${jarFolder}`)
     const entries = jarEntries(join(jarFolder, file), name => name.startsWith(folder) && name.endsWith('.json'))
     for (const text of entries.values()) {
-      const definition = parseDefinition(text.toString('utf8'))
-      if (definition) found.push({ jar, definition })
+      const json = text.toString('utf8')
+      const definition = parseDefinition(json)
+      if (definition) found.push({ jar, definition, json })
     }
   }
   return found
+}
+
+const ALTER_PARTITION = 56
+
+/** The brokers' requests and responses of Kafka 3, each cut to the versions that `current` no longer has. */
+function removedDefinitions(current: readonly SourcedDefinition[], kafka3Folder: string): SourcedDefinition[] {
+  const all = readDefinitions(kafka3Folder, { 'kafka-clients': 'common/message/' })
+  const requestIn = (definitions: readonly SourcedDefinition[], key: number | undefined) =>
+    definitions.find(({ definition: { type, apiKey } }) => type === 'request' && apiKey === key)?.definition
+  return all.flatMap(({ jar, definition: { apiKey }, json }) => {
+    const oldest = parseVersions(requestIn(current, apiKey)?.versions ?? '0').min
+    // Only controllers serve AlterPartition, and brokers do not serve an unstable version.
+    if (oldest === 0 || apiKey === ALTER_PARTITION || requestIn(all, apiKey)?.latestVersionUnstable) return []
+    const definition = parseDefinition(json, oldest === 1 ? '0' : `0-${oldest - 1}`)
+    if (!definition) return []
+    // None of these versions is flexible.
+    return [{ jar, json, definition: { ...definition, name: `Old${definition.name}`, flexibleFrom: undefined } }]
+  })
 }
 
 /** `InitProducerId` → `init-producer-id`. */
@@ -75,7 +96,7 @@ interface KeyedFile {
   readonly file: TableFile
 }
 
-function apiFiles(definitions: readonly SourcedDefinition[]): KeyedFile[] {
+function apiFiles(definitions: readonly SourcedDefinition[], folder: string): KeyedFile[] {
   const all = definitions.map(({ definition }) => definition)
   const requests = all.filter(({ type }) => type === 'request').sort(byKey)
   return requests.map(request => {
@@ -85,7 +106,7 @@ function apiFiles(definitions: readonly SourcedDefinition[]): KeyedFile[] {
     const options = name === 'ApiVersions' ? ['{ plainResponseHeader: true }'] : []
     const doc = `/** API ${request.apiKey} with both messages. */`
     return {
-      path: `messages/${twoDigits(request.apiKey ?? -1)}-${kebab(name)}`,
+      path: `${folder}/${twoDigits(request.apiKey ?? -1)}-${kebab(name)}`,
       names: [`${name}Api`],
       file: {
         title: `${name}, API ${request.apiKey}`,
@@ -149,6 +170,16 @@ ${arrayText('export const apiList = ', names)}
 `
 }
 
+function oldApiListText(files: readonly KeyedFile[]): string {
+  const names = files.flatMap(file => file.names)
+  return `${generatedLine('the API versions that Kafka 4 has removed')}
+${listImports(files)}
+
+/** In the order of their keys. */
+${arrayText('export const oldApiList = ', names)}
+`
+}
+
 function metadataListText(files: readonly KeyedFile[]): string {
   const definitions = files.flatMap(({ file }) => file.definitions)
   const name = (definition: MessageDefinition): string => definition.name.replace(/Record$/, '')
@@ -181,16 +212,18 @@ ${lists.join('\n')}`
 }
 
 /** All generated files: path below src/protocol → text. */
-export function messageFiles(definitions: readonly SourcedDefinition[]): Map<string, string> {
-  const apis = apiFiles(definitions)
+export function messageFiles(definitions: readonly SourcedDefinition[], kafka3Folder: string): Map<string, string> {
+  const apis = apiFiles(definitions, 'messages')
+  const oldApis = apiFiles(removedDefinitions(definitions, kafka3Folder), 'old-messages')
   const metadata = metadataFiles(definitions)
   const families = Object.fromEntries(
     Object.entries(COORDINATORS).map(([jar, family]) => [family, coordinatorFiles(definitions, jar, family)]),
   )
-  const files = [...apis, ...metadata, ...Object.values(families).flat(), ...keylessFiles(definitions)]
+  const files = [...apis, ...oldApis, ...metadata, ...Object.values(families).flat(), ...keylessFiles(definitions)]
   return new Map([
     ...files.map(({ path, file }): [string, string] => [`${path}.ts`, tableFileText(file)]),
     ['messages/api-list.ts', apiListText(apis)],
+    ['old-messages/api-list.ts', oldApiListText(oldApis)],
     ['metadata-records/record-list.ts', metadataListText(metadata)],
     ['coordinator-records/record-list.ts', coordinatorListText(families)],
   ])

@@ -12,6 +12,7 @@ import type {
   MirrorData,
   MirrorStateChangeList,
 } from '../rest/schemas/mirrors.ts'
+import type { BatchesData, ExportedRange } from '../rest/schemas/recopy.ts'
 import type { SourceTopicData, TopicDeletionReport } from '../rest/schemas/source-topics.ts'
 import type { MirrorStatus, OpenState, SubjectState } from '../rest/schemas/states.ts'
 import type { LinkSubjectData, LinkSubjectDataList } from '../rest/schemas/subjects.ts'
@@ -47,6 +48,8 @@ export interface CreateLinkOptions extends ChangeOptions {
   readonly remoteClusterId?: string | undefined
   /** The id of the other half of a bidirectional link. */
   readonly clusterLinkId?: string | undefined
+  /** Copies the addresses, security settings and secrets of this link of the same cluster. */
+  readonly connectionFrom?: string | undefined
   /** False creates the link without connecting to the other cluster first. */
   readonly validateLink?: boolean | undefined
 }
@@ -62,6 +65,8 @@ export interface CreateMirrorOptions {
 export interface AlterMirrorsOptions extends ChangeOptions {
   /** Returns the truncation offset of each partition. */
   readonly includePartitions?: boolean | undefined
+  /** With `recopy`, the ranges of its dry run that the caller has read with `readBatches` and saved durably. */
+  readonly exported?: readonly ExportedRange[] | undefined
   /**
    * Repeats the request for up to this long while the link coordinator changes. An action that was accepted but has not
    * finished then has a warning instead of an error, so call `waitForMirrors` next.
@@ -77,6 +82,8 @@ export interface VerifyOptions {
   readonly fromOffset?: number | undefined
   /** Exclusive. */
   readonly toOffset?: number | undefined
+  /** Compares only this many offsets at the end of each partition's range. */
+  readonly lastOffsets?: number | undefined
   /** Limits the reads from the source. */
   readonly maxBytesPerSecond?: number | undefined
 }
@@ -165,7 +172,7 @@ export class AdminClient {
     link: string,
     sourceTopic: string,
     options: CreateMirrorOptions & ChangeOptions = {},
-  ): Promise<{ mirror_topic_name: string; warnings: string[] }> {
+  ): Promise<{ mirror_topic_name: string; warnings: string[]; warning_codes?: string[] }> {
     const body = { ...mirrorBody(sourceTopic, options), ...(options.validateOnly && { validate_only: true }) }
     return this.rest.post(mirrorsPath(link), { query: { report: true }, body })
   }
@@ -204,9 +211,24 @@ export class AdminClient {
         include_partition_level_truncation_data: options?.includePartitions,
         validate_only: options?.validateOnly,
       },
-      body: { ...selectionBody(topics), ...Object.fromEntries(fields) },
+      body: { ...selectionBody(topics), ...Object.fromEntries(fields), exported: options?.exported },
     })
     return data
+  }
+
+  /** Reads the beginning of a range of a topic that a recopy will delete. Continue at the result's `next_offset`. */
+  readBatches(
+    link: string,
+    topic: string,
+    range: ExportedRange,
+    { signal }: Pick<CallOptions, 'signal'> = {},
+  ): Promise<BatchesData> {
+    const query = {
+      topic_id: range.topic_id,
+      from_offset: String(range.from_offset),
+      to_offset: String(range.to_offset),
+    }
+    return this.rest.get(`${mirrorPath(link, topic)}/partitions/${range.partition}/batches`, { query, signal })
   }
 
   /** Waits until topics that `alterMirrors` accepted have completed the action, or rejects with MirrorWaitFailed. */
@@ -267,6 +289,7 @@ export class AdminClient {
       partitions: options.partitions,
       from_offset: options.fromOffset,
       to_offset: options.toOffset,
+      last_offsets: options.lastOffsets,
       max_bytes_per_second: options.maxBytesPerSecond,
     }
     return this.rest.post(`${mirrorsPath(link)}:verify`, { body })
@@ -393,6 +416,7 @@ export const linkBody = (options: CreateLinkOptions): object => ({
   destination_cluster_id: options.destinationClusterId,
   remote_cluster_id: options.remoteClusterId,
   cluster_link_id: options.clusterLinkId,
+  connection_from: options.connectionFrom,
   configs: entriesOf(options.configs),
 })
 

@@ -5,6 +5,7 @@ export type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
 export type { LinkGroupData } from '../rest/schemas/groups.ts'
 export type { LinkConfigData, LinkData, LinkReport } from '../rest/schemas/links.ts'
 export type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
+export type { BatchesData, ExportedRange, RecopyData } from '../rest/schemas/recopy.ts'
 export type { SourceTopicData } from '../rest/schemas/source-topics.ts'
 export type {
   GroupSyncState,

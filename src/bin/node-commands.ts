@@ -64,11 +64,19 @@ export const RUN_NODES: readonly CommandRow[] = [
         text: 'Kafka client properties that the link will use',
         completes: 'files',
       },
+      {
+        flags: '--source-principal <User:NAME>',
+        text: "the link's principal in the source's ACLs (default: derived from its credentials)",
+      },
       { flags: '--destination-bootstrap-server <host:port,...>', text: 'Kafka brokers of the destination' },
       {
         flags: '--destination-command-config <file>',
         text: 'Kafka client properties for the destination, which nodes in client mode will use',
         completes: 'files',
+      },
+      {
+        flags: '--destination-principal <User:NAME>',
+        text: "the principal of nodes in client mode in the destination's ACLs (default: derived from their credentials)",
       },
       ...SELECTION,
       {
@@ -78,7 +86,12 @@ export const RUN_NODES: readonly CommandRow[] = [
       },
       {
         flags: '--node <host[:port],...>',
-        text: 'the host of each node, and its REST port; its Kafka listeners take the next ports (default: this machine, 8090)',
+        text: 'the host of each node, and its REST port; its Kafka listeners take the next ports (default: this machine, from 8090)',
+        repeatable: true,
+      },
+      {
+        flags: '--source-node <host[:port],...>',
+        text: 'the same for the optional nodes at the source, which a failback needs (default: one on this machine)',
         repeatable: true,
       },
       { flags: '--link <name>', text: 'the name of the link (default: from-source)' },
@@ -91,6 +104,11 @@ export const RUN_NODES: readonly CommandRow[] = [
       { flags: '--sample <time>', text: 'how long to observe the write rates (default: 5s)' },
       { flags: '--directory <path>', text: 'where to write the plan (default: lockstep-plan)', completes: 'files' },
       { flags: '--force', text: 'replace an earlier plan there, except its secret key and users' },
+      {
+        flags: '--granted-for <mode>',
+        text: 'passed by grants.sh: keep this mode and edited files, and report grants that had no effect',
+        completes: ['client', 'joined', 'standalone'],
+      },
     ],
     examples: [
       'plan --source-bootstrap-server old:9092 --destination-bootstrap-server new:9092',
@@ -149,7 +167,12 @@ export const RUN_NODES: readonly CommandRow[] = [
   {
     path: 'uninstall',
     text: "remove Lockstep's topics, group, ACLs and registrations from a Kafka cluster after the last node has stopped",
-    options: [...CLUSTER_OPTIONS, DRY_RUN, FORCE],
+    options: [
+      ...CLUSTER_OPTIONS,
+      { flags: '--node-ids <id,...>', text: 'the ids of the stopped nodes, if several have joined the cluster' },
+      DRY_RUN,
+      FORCE,
+    ],
     examples: ['uninstall --bootstrap-server broker1:9092 --dry-run'],
     load: async () => (await import('./uninstall-command.ts')).uninstall,
   },
@@ -181,6 +204,27 @@ export const RUN_NODES: readonly CommandRow[] = [
     ],
     examples: ['import commit-offsets offsets.json --bootstrap-server west:9092'],
     load: async () => (await import('./offsets-commands.ts')).commitOffsetsCommand,
+  },
+  {
+    path: 'tail produce',
+    text: 'write the committed records of exports to the new primary, each record once; needs no node',
+    argument: '<file...>',
+    completes: ['files'],
+    options: [
+      ...CLUSTER_OPTIONS,
+      { flags: '--topic <name>', text: 'write to this topic (default: the topic that was exported)' },
+      {
+        flags: '--overwrite-newer-values',
+        text: 'write to a compacted topic, where old values then replace newer ones',
+      },
+      { flags: '--repeat-uncertain', text: 'also write records that an interrupted run may have written' },
+      DRY_RUN,
+    ],
+    examples: [
+      'tail produce exports/orders-*/*/*.log --bootstrap-server west:9092 --dry-run',
+      'tail produce exports/orders-*/*/*.log --bootstrap-server west:9092 --topic orders.stranded',
+    ],
+    load: async () => (await import('./tail-produce-command.ts')).produceTails,
   },
   {
     path: 'repair-reset-markers',

@@ -15,6 +15,7 @@ import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
 import { dependenciesOf, referencedSecurity } from '../plan/client-references.ts'
 import { earlierFiles, earlierNodes, PlanDirectoryError } from '../plan/files/earlier-files.ts'
+import { SIDES, type Side } from '../plan/files/grant-script.ts'
 import { writePlan } from '../plan/files/plan-directory.ts'
 import { makePlan } from '../plan/make-plan.ts'
 import { type ClusterAccess, modes, type NodeAddress, type PlanRequest, purposes } from '../plan/plan-request.ts'
@@ -25,16 +26,20 @@ interface Options extends SelectionOptions {
   readonly for?: string
   readonly sourceBootstrapServer: string
   readonly sourceCommandConfig?: string
+  readonly sourcePrincipal?: string
+  readonly destinationPrincipal?: string
   readonly destinationBootstrapServer?: string
   readonly destinationCommandConfig?: string
   readonly mode?: string
   readonly link?: string
   readonly node?: readonly string[]
+  readonly sourceNode?: readonly string[]
   readonly sourceAllowsEveryone?: string
   readonly bandwidth?: string
   readonly sample?: string
   readonly directory?: string
   readonly force?: boolean
+  readonly grantedFor?: string
 }
 
 /** A reference or a list of paths cannot hold these. */
@@ -52,24 +57,42 @@ export const plan: CommandAction<Options> = async (context, _args, options) => {
       `${directory} has files of an earlier plan: ${earlier.join(', ')}. Add --force to replace them, or choose another --directory`,
     )
   const progress = (step: string): void => context.terminal.err(`${step}…\n`)
-  const made = await withAccess('source', options.sourceBootstrapServer, options.sourceCommandConfig, source => {
+  const granted =
+    options.grantedFor === undefined
+      ? undefined
+      : { mode: choiceOf('--granted-for', options.grantedFor, modes), script: found.ofPlan.get('grants.sh') ?? '' }
+  const request = {
+    ...settings,
+    directory,
+    granted,
+    progress,
+    replacesPlan: earlier.length > 0,
+    earlierNodes: earlierNodes(found),
+  }
+  const made = await withAccess('source', options.sourceBootstrapServer, options, source => {
     const planned = (destination?: ClusterAccess) => {
       requireOwnSecrets(source, destination)
-      return makePlan({ ...settings, source, destination, progress, earlierNodes: earlierNodes(found) })
+      return makePlan({ ...request, source, destination })
     }
     return destinationAddress === undefined
       ? planned()
-      : withAccess('destination', destinationAddress, options.destinationCommandConfig, planned)
+      : withAccess('destination', destinationAddress, options, planned)
   })
-  const files = await writePlan(made, directory, (data, comment) =>
+  const written = await writePlan(made, (data, comment) =>
     formatYaml(data, {
       lineWidth: 0,
       comment,
       isInline: mapping => mapping.has('patternType') || mapping.has('permissionType'),
     }),
   ).catch(asUsageError)
-  if (context.format === 'human') printPlan(context, made, directory)
-  else printData(context, { ...planData(made), directory: resolve(directory), files })
+  if (context.format === 'human') printPlan(context, made, written)
+  else
+    printData(context, {
+      ...planData(made),
+      directory: resolve(directory),
+      files: written.names,
+      edited_files: written.kept,
+    })
   return made.findings.some(({ status }) => status === 'FAILED') ? EXIT.partly : EXIT.ok
 }
 
@@ -83,7 +106,12 @@ function choiceOf<T extends string>(flag: string, text: string, allowed: readonl
   return found
 }
 
-function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination' | 'progress' | 'earlierNodes'> {
+type Settings = Omit<
+  PlanRequest,
+  'source' | 'destination' | 'progress' | 'earlierNodes' | 'directory' | 'granted' | 'replacesPlan'
+>
+
+function settingsOf(options: Options): Settings {
   const { link = 'from-source', bandwidth = '100', sourceAllowsEveryone: allows } = options
   const mode = options.mode === undefined ? undefined : choiceOf('--mode', options.mode, modes)
   const hasDestination = options.destinationBootstrapServer !== undefined
@@ -91,23 +119,37 @@ function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination
     throw new UsageError(
       'specify either --destination-bootstrap-server, or --mode standalone to make a node the destination',
     )
-  const nodes = (options.node ?? []).flatMap(text => text.split(',')).map(nodeOf)
+  const nodes = nodesOf('--node', options.node)
+  const sourceNodes = nodesOf('--source-node', options.sourceNode)
+  const purpose = choiceOf('--for', options.for ?? 'migration', purposes)
+  if (sourceNodes.length > 0 && purpose === 'migration')
+    throw new UsageError('--source-node needs --for disaster-recovery')
   if (mode === 'standalone' && nodes.length > 1) throw new UsageError('standalone mode has one node: give --node once')
-  if (new Set(nodes.map(node => `${node.host} ${node.restPort}`)).size < nodes.length)
+  const all = [...nodes, ...sourceNodes]
+  if (new Set(all.map(node => `${node.host} ${node.restPort}`)).size < all.length)
     throw new UsageError('--node: nodes on one host need different ports, as in host:8090,host:8190')
   const problem = linkNameProblem(link) ?? (link.startsWith('-') ? 'must not start with a dash' : undefined)
   if (problem !== undefined) throw new UsageError(`--link ${problem}`)
   if (!(Number(bandwidth) > 0 && Number.isFinite(Number(bandwidth))))
     throw new UsageError(`--bandwidth must be a number of MB/s, not "${bandwidth}"`)
+  for (const side of SIDES) {
+    const principal = options[`${side}Principal`]
+    if (principal !== undefined && (!/^[^\s:]+:\P{Cc}+$/u.test(principal) || principal.endsWith(':*')))
+      throw new UsageError(`--${side}-principal must name one principal, such as User:lockstep, not "${principal}"`)
+  }
+  if (!hasDestination && options.destinationPrincipal !== undefined)
+    throw new UsageError('--destination-principal needs --destination-bootstrap-server')
+  const words = process.argv
+    .slice(2)
+    .filter((word, index, all) => !/^--(force$|granted-for)/.test(word) && all[index - 1] !== '--granted-for')
   const { topics = ['*'], groups = ['*'] } = options
   return {
-    purpose: choiceOf('--for', options.for ?? 'migration', purposes),
-    again: ['lockstep', ...process.argv.slice(2).filter(word => word !== '--force'), '--force']
-      .map(shellWord)
-      .join(' '),
+    purpose,
+    again: ['lockstep', ...words, '--force'].map(shellWord).join(' '),
     link,
     mode,
     nodes,
+    sourceNodes,
     selection: selectionConfigs({ ...options, topics, groups }, new Map()),
     sourceAllowsEveryone:
       allows === undefined ? undefined : choiceOf('--source-allows-everyone', allows, ['true', 'false']) === 'true',
@@ -116,20 +158,24 @@ function settingsOf(options: Options): Omit<PlanRequest, 'source' | 'destination
   }
 }
 
-function nodeOf(text: string): NodeAddress {
+const nodesOf = (flag: string, values: readonly string[] = []): NodeAddress[] =>
+  values.flatMap(text => text.split(',')).map(text => nodeOf(flag, text))
+
+function nodeOf(flag: string, text: string): NodeAddress {
   const [, address, name, port = '8090'] = /^(?:\[([\da-f:]+)\]|([\w.-]+))(?::(\d+))?$/i.exec(text.trim()) ?? []
   const host = address ?? name
   if (host === undefined || Number(port) < 1 || Number(port) > 65_500)
-    throw new UsageError(`--node must be a host, or host:port for its REST API, not "${text}"`)
+    throw new UsageError(`${flag} must be a host, or host:port for its REST API, not "${text}"`)
   return { host, restPort: Number(port) }
 }
 
 async function withAccess<T>(
-  side: string,
+  side: Side,
   bootstrapServers: string,
-  path: string | undefined,
+  options: Options,
   use: (access: ClusterAccess) => Promise<T>,
 ): Promise<T> {
+  const path = options[`${side}CommandConfig`]
   const flag = `--${side}-command-config`
   const file = path === undefined ? undefined : resolve(path)
   let security = new Map<string, string>()
@@ -145,7 +191,7 @@ async function withAccess<T>(
       throw new UsageError(`${path}: ${messageOf(error)}`)
     }
     const addresses = cluster.kafka.options.settings.bootstrapServers.join(',')
-    return await use({ bootstrapServers: addresses, cluster, security, file })
+    return await use({ bootstrapServers: addresses, cluster, security, file, principal: options[`${side}Principal`] })
   })
 }
 

@@ -1,34 +1,41 @@
 /** The report of `lockstep plan`, for people and for scripts. */
+
 import { join } from 'node:path'
 import type { CommandContext } from '../cli/context.ts'
 import { printCommands, printFacts, printText } from '../cli/output.ts'
 import { styled } from '../cli/printable-terminal.ts'
 import { byteText, counted, grouped, orUnknown } from '../cli/words.ts'
 import { durationText } from '../core/duration-text.ts'
+import { remedyCommands } from '../core/findings.ts'
 import { grantOptions } from '../core/grant-options.ts'
 import { listed } from '../core/listed.ts'
-import { grantCommands, SIDES } from '../plan/files/grant-script.ts'
+import { NEW_SUFFIX } from '../plan/files/earlier-files.ts'
+import { grantCommands, ineffectiveGrants, SIDES, takesKafkaAcls } from '../plan/files/grant-script.ts'
+import type { WrittenFiles } from '../plan/files/plan-directory.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { ClusterScan } from '../plan/scan/cluster-scan.ts'
-import { type TopicInventory, total } from '../plan/scan/topic-inventory.ts'
+import { type TopicInventory, total, wholeBytes } from '../plan/scan/topic-inventory.ts'
 
 type Facts = (readonly [string, string])[]
 
 const rounded = (value: number | undefined): number | null =>
   value === undefined || !Number.isFinite(value) ? null : Math.round(value)
 
-const clusterData = ({ clusterId, brokers, manager, principal, acls }: ClusterScan) => ({
+const clusterData = ({ clusterId, brokers, manager, principal, acls, deniesAcls }: ClusterScan) => ({
   cluster_id: clusterId,
   brokers: brokers.length,
   managed_by: manager ?? null,
   principal: principal ?? null,
-  has_authorizer: acls !== 'no authorizer',
+  has_authorizer: acls === undefined && !deniesAcls ? null : acls !== 'no authorizer',
   acls: acls === undefined ? null : acls === 'no authorizer' ? 0 : acls.length,
 })
 
 /** DESCRIBE on the cluster lists all groups. */
 const hidesGroups = ({ grants, source }: Plan): boolean =>
   source.acls === undefined && grants.source.some(({ resource }) => resource === 'CLUSTER')
+
+const everTransactional = (topic: TopicInventory): boolean | undefined =>
+  topic.mayHideTransactions ? undefined : topic.isTransactional
 
 /** An unknown value is null. */
 export function planData(plan: Plan): object {
@@ -47,11 +54,11 @@ export function planData(plan: Plan): object {
     topics: source.selected.map(topic => ({
       name: topic.name,
       partitions: topic.partitions,
-      bytes: topic.isTiered ? null : rounded(topic.bytes),
+      bytes: rounded(wholeBytes(topic)),
       records_per_second: rounded(topic.recordsPerSecond),
       bytes_per_second: rounded(topic.bytesPerSecond),
       compacted: topic.isCompacted ?? null,
-      transactional: topic.isTransactional ?? null,
+      transactional: everTransactional(topic) ?? null,
       application: owners.get(topic.name) ?? null,
     })),
     topics_complete: !plan.hidesTopics,
@@ -59,20 +66,23 @@ export function planData(plan: Plan): object {
     groups_complete: source.groups !== undefined && !hidesGroups(plan),
     mode: choice.mode,
     mode_reason: choice.reason,
-    nodes: { count: estimates.nodes, memory_bytes: estimates.memoryBytes, disk_bytes: rounded(estimates.diskBytes) },
+    nodes: { count: plan.nodes.length, memory_bytes: estimates.memoryBytes, disk_bytes: rounded(estimates.diskBytes) },
     first_copy: {
       bytes: rounded(estimates.bytes),
       extra_bytes: fill ? rounded(fill.bytes) : 0,
       ms: rounded(estimates.copyMs),
       basis: basisOf(plan),
     },
+    checks: checksOf(plan),
+    failback: plan.failback ? { mode: 'client', nodes: plan.failback.swapped.nodes.length } : null,
     findings: findings.map(({ hint = null, ...finding }) => ({ ...finding, hint })),
     missing_permissions: SIDES.flatMap(side => grantCommands(plan, side).map(command => ({ cluster: side, command }))),
   }
 }
 
 function basisOf({ estimates: { copyBytesPerSecond, isLimitedByBuffer, fill }, source }: Plan): string {
-  const rate = `${byteText(copyBytesPerSecond)}/s (${isLimitedByBuffer ? "the source's send buffer" : '--bandwidth'})`
+  const buffer = source.line?.sendBufferBytes === undefined ? "Kafka's default send buffer" : "the source's send buffer"
+  const rate = `${byteText(copyBytesPerSecond)}/s (${isLimitedByBuffer ? buffer : '--bandwidth'})`
   const sampled = source.samples.length > 0 ? `, from a sample of ${counted(source.samples.length, 'topic')}` : ''
   return (
     `The leaders' log sizes, copied at ${rate} less the write rate.` +
@@ -82,6 +92,14 @@ function basisOf({ estimates: { copyBytesPerSecond, isLimitedByBuffer, fill }, s
   )
 }
 
+function checksOf({ check, choice }: Plan): string {
+  if (check.problems.length > 0) return "The nodes' files have failed the checks of lockstep server --check."
+  const chart = check.chartProblems.length === 0 ? " and of the chart's schema" : ''
+  const passed = `The files have passed the checks of lockstep server --check${chart}`
+  if (check.skipped !== undefined) return `${passed}, as far as these need no connection, because ${check.skipped}.`
+  return choice.mode === 'client' ? `${passed}, except for its scratch mirror.` : `${passed}.`
+}
+
 function inventoryFacts(plan: Plan): Facts {
   const { source, estimates, applications, request, hidesTopics } = plan
   const { selected, groups, acls } = source
@@ -89,6 +107,7 @@ function inventoryFacts(plan: Plan): Facts {
     mayLack ? (length === 0 ? 'unknown' : `at least ${grouped(length)}`) : grouped(length)
   const some = (names: readonly string[], mayLack = hidesTopics): string =>
     count(names.length, mayLack) + (names.length > 0 ? `: ${listed(names, 3)}` : '')
+  const byName = (names: readonly string[]): string => (names.length > 0 || hidesTopics ? some(names) : 'none by name')
   const where = (test: (topic: TopicInventory) => boolean | undefined): string =>
     some(
       selected.filter(test).map(({ name }) => name),
@@ -115,18 +134,19 @@ function inventoryFacts(plan: Plan): Facts {
     ['Groups', groups ? count(groups.length, hidesGroups(plan)) : 'unknown'],
     ['ACLs', typeof acls === 'string' ? acls : orUnknown(acls?.length, grouped)],
     ['Compacted', where(topic => topic.isCompacted)],
-    ['Transactional', where(topic => topic.isTransactional)],
-    ['Streams', some(applications.streams)],
-    ['Connect', some(applications.connect)],
-    ['MirrorMaker', some(applications.mirrorMaker)],
+    ['Transactional', where(everTransactional)],
+    ['Streams', byName(applications.streams)],
+    ['Connect', byName(applications.connect)],
+    ['MirrorMaker', byName(applications.mirrorMaker)],
   ]
 }
 
 function modeFacts(plan: Plan): Facts {
-  const { nodes, memoryBytes, diskBytes, copyMs, fill } = plan.estimates
+  const { memoryBytes, diskBytes, copyMs, fill } = plan.estimates
+  const nodes = plan.nodes.length
   const disk =
     diskBytes === 0 ? 'no disk' : diskBytes === undefined ? 'a disk of unknown size' : `${byteText(diskBytes)} of disk`
-  const isGuess = plan.choice.mode === 'joined' && plan.estimates.writeBytesPerSecond === undefined
+  const isGuess = plan.choice.mode !== 'standalone' && plan.estimates.writeBytesPerSecond === undefined
   const time =
     copyMs === Infinity
       ? 'never ends'
@@ -135,19 +155,29 @@ function modeFacts(plan: Plan): Facts {
     ['Mode', `${plan.choice.mode}. ${plan.choice.reason}`],
     [
       'Nodes',
-      `${nodes}${nodes > 1 ? ', of which one is spare' : ''}, with ${memoryBytes / 2 ** 30} GiB of memory and ${disk}${nodes > 1 ? ' each' : ''}${isGuess ? '. The disk size is a default, because the write rate is unknown.' : ''}`,
+      `${nodes}${nodes > 1 && nodes >= plan.estimates.nodes ? ', of which one is spare' : ''}, with ${memoryBytes / 2 ** 30} GiB of memory and ${disk}${nodes > 1 ? ' each' : ''}${isGuess ? '. These are defaults, because the write rate is unknown.' : ''}`,
     ],
     ['First copy', time],
     ['Extra bytes', fill ? orUnknown(fill.bytes, bytes => `about ${byteText(bytes)} per replica`) : 'none'],
     ['Basis', basisOf(plan)],
+    ['Checks', checksOf(plan)],
+    ...(plan.failback
+      ? [
+          [
+            'Way back',
+            `optional, with ${counted(plan.failback.swapped.nodes.length, 'node')} in client mode at the source`,
+          ] as const,
+        ]
+      : []),
   ]
 }
 
-export function printPlan({ terminal }: CommandContext, plan: Plan, directory: string): void {
+export function printPlan({ terminal }: CommandContext, plan: Plan, { names, kept }: WrittenFiles): void {
+  const { directory, granted } = plan.request
   const heading = (text: string): void => terminal.out(`\n${styled(terminal, 'bold', text)}\n`)
   const place = (scan: ClusterScan | undefined): string =>
     scan
-      ? `${scan.access.bootstrapServers}: ${scan.manager ?? `cluster ${scan.clusterId}`}, ${counted(scan.brokers.length, 'broker')}`
+      ? `${scan.access.bootstrapServers}: ${scan.manager ?? `cluster ${scan.clusterId}`}, ${counted(scan.brokers.length, 'running broker')}`
       : 'a standalone node'
   terminal.out('\n')
   printFacts(terminal, [
@@ -163,22 +193,26 @@ export function printPlan({ terminal }: CommandContext, plan: Plan, directory: s
       plan.findings.map(({ status, message, hint }) => [status, [message, hint ?? []].flat().join(' ')]),
     )
   }
-  const grants = plan.findings.flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))
+  const grants = remedyCommands(plan.findings)
   if (grants.length > 0) {
     heading("Access at the destination, for each application's PRINCIPAL")
     printCommands(terminal, grants, 'in RUNBOOK.md')
   }
   for (const side of SIDES) {
     const options = grantOptions(plan.grants[side])
-    if (options.length === 0) continue
+    if (options.length === 0 || ineffectiveGrants(plan, side).length > 0) continue
     heading(`Missing permissions at the ${side}`)
-    const lines = plan[side]?.usesIam ? options : grantCommands(plan, side)
+    const lines = takesKafkaAcls(plan[side]) ? grantCommands(plan, side) : options
     printCommands(terminal, lines, 'in grants.sh')
   }
   terminal.out('\n')
+  for (const name of kept) {
+    const merge = names.includes(name + NEW_SUFFIX) ? ` Merge the plan's new version from ${name}${NEW_SUFFIX}.` : ''
+    printText(terminal, `You have edited ${join(directory, name)}, so it was neither replaced nor checked.${merge}`)
+  }
   const isBlocked = plan.findings.some(({ status }) => status === 'FAILED')
   const next = isBlocked
     ? 'Resolve what has FAILED, and plan again with --force'
     : `Continue with ${join(directory, 'RUNBOOK.md')}`
-  printText(terminal, `No cluster was changed. ${next}.`)
+  printText(terminal, `${granted ? '' : 'No cluster was changed. '}${next}.`)
 }

@@ -1,14 +1,17 @@
 /** `lockstep uninstall` */
 import type { CommandAction } from '../cli/command-row.ts'
 import { confirm } from '../cli/context.ts'
+import { wholeNumber } from '../cli/number-option.ts'
 import { printReport } from '../cli/output.ts'
 import { counted } from '../cli/words.ts'
 import { listed } from '../core/listed.ts'
+import { itemsOf } from '../core/properties.ts'
 import { formatAcl } from '../link/ports/acl-names.ts'
 import { findTraces, removeTraces, type Traces } from '../migration/uninstall.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface Options extends ClusterOptions {
+  readonly nodeIds?: string
   readonly dryRun?: boolean
   readonly force?: boolean
 }
@@ -16,8 +19,9 @@ interface Options extends ClusterOptions {
 export const uninstall: CommandAction<Options> = (context, _args, options) =>
   withCluster(options, async cluster => {
     const { dryRun = false } = options
-    const traces = await findTraces(cluster)
-    const items = itemsOf(traces)
+    const nodeIds = itemsOf(options.nodeIds).flatMap(text => wholeNumber('--node-ids', text) ?? [])
+    const traces = await findTraces(cluster, nodeIds)
+    const items = linesOf(traces)
     if (!dryRun && items.length > 0) {
       await confirm(context, options.force, async () => ['This removes:', ...items, 'Continue?'].join('\n'))
       await removeTraces(cluster, traces)
@@ -38,7 +42,7 @@ const keptText = (acls: Traces['otherAcls']): string =>
   `Kept ${counted(acls.length, 'ACL')} on names that start with __lockstep, which the nodes did not create. ` +
   `The principals are ${listed([...new Set(acls.map(({ principal }) => principal))])}.`
 
-const itemsOf = ({ nodes, groups, acls, topics }: Traces): string[] => [
+const linesOf = ({ nodes, groups, acls, topics }: Traces): string[] => [
   ...nodes.map(id => `- The registration of node ${id}`),
   ...groups.map(id => `- Group ${id}`),
   ...acls.map(acl => `- ACL ${formatAcl(acl)}`),

@@ -17,6 +17,7 @@ import type { BrokerContext, BrokerParts, Handler } from './handler.ts'
 import { handlers } from './handlers/table.ts'
 import type { JoinedCluster } from './joined/joined-cluster.ts'
 import { announcedApis, joinedHandlers } from './joined/joined-table.ts'
+import { withOldVersions } from './joined/old-versions.ts'
 import { ClientQuotas } from './quotas/client-quotas.ts'
 import { readHere } from './read-redirect.ts'
 import { ShareSessions } from './share-fetch/share-sessions.ts'
@@ -46,8 +47,9 @@ export class Broker {
   constructor(options: BrokerOptions) {
     const { joined } = options
     const table = joined ? joinedHandlers(handlers) : handlers
-    this.served = new Map(table.map(handler => [handler.key, handler.versions]))
-    this.#handlers = new Map(table.map(handler => [handler.key, handler]))
+    const rows = joined ? withOldVersions(table) : table
+    this.served = new Map(rows.map(handler => [handler.key, handler.versions]))
+    this.#handlers = new Map(rows.map(handler => [handler.key, handler]))
     const { controller, clock } = options
     this.quotas = new ClientQuotas({ image: () => controller.image, ...options.settings.quotaWindows, clock })
     const logger = options.logger.child({ component: 'broker' })
@@ -60,7 +62,7 @@ export class Broker {
       fetchSessions: new SessionCache({ ...options, slots: options.settings.fetchSessionSlots }),
       shareSessions: new ShareSessions(options.sharePartitions),
       logger,
-      apis: () => announcedApis(table, joined),
+      apis: () => announcedApis(table, joined, controller.image),
       joined,
       readRedirect: joined?.readRedirect ?? readHere,
       forwardedProduce: new ForwardedProduce(options.forwarding ?? { route: () => undefined }, clock, logger),

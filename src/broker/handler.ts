@@ -175,7 +175,8 @@ const originOf = (
   { client, throttle }: { readonly client: ClientContext; readonly throttle?: RequestThrottle | undefined },
 ): RequestOrigin => ({ version, clientId, client, progress, throttle, image: broker.controller.image })
 
-function decoded<Q, QI, R, RI>(api: Api<Q, QI, R, RI>, { apiVersion, body, clientId }: IncomingRequest): Q {
+/** Throws CloseConnection for a body that does not parse. */
+export function decoded<Q, QI, R, RI>(api: Api<Q, QI, R, RI>, { apiVersion, body, clientId }: IncomingRequest): Q {
   try {
     return api.request.decodeLenient(body, apiVersion)
   } catch (error) {

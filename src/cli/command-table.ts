@@ -6,6 +6,7 @@
 import type { CommandRow, OptionRow } from './command-row.ts'
 import { CONTEXT_COMMANDS } from './table/context-commands.ts'
 import { CUTOVER_COMMAND } from './table/cutover-command.ts'
+import { DRILL_COMMAND } from './table/drill-command.ts'
 import { FILE_COMMANDS } from './table/file-commands.ts'
 import { GROUP_COMMANDS } from './table/group-commands.ts'
 import { LINK_COMMANDS } from './table/link-commands.ts'
@@ -37,6 +38,7 @@ export const COMMANDS: readonly CommandRow[] = [
   ...LINK_COMMANDS,
   ...MIRROR_COMMANDS,
   CUTOVER_COMMAND,
+  DRILL_COMMAND,
   ...FILE_COMMANDS,
   ...WATCH_COMMANDS,
   ...GROUP_COMMANDS,

@@ -81,7 +81,7 @@ test('the summary has totals, names each cause once, and needs at most 25 lines'
 test('a possible loss of output is the first finding, with its groups', async () => {
   const engine = engineWith(index => `topic-${index}`, ['SCHEMAS', 'FILLERS', 'ACCESS_GAINED', 'REVERSE'])
   const { out } = await lockstep(engine, FAILOVER, undefined, 80)
-  ok(out.replace(/\s+/g, ' ').includes(`Check - topic-0, topic-1 and 18 more: ${LOST}`), out)
+  ok(out.replace(/\s+/g, ' ').includes(`Check - All topics: ${LOST}`), out)
 })
 
 test('--details and piped output have the tables, and only a screen gets new columns', async () => {

@@ -168,7 +168,7 @@ test('the result of an action that moves clients says that they must restart', a
   engine.rows = [{ ...row, errorCode: null, errorMessage: null }]
   const stderrOf = async (...args: string[]): Promise<string> =>
     (await lockstep(engine, ['mirror', ...args, 'orders', '--link', 'west'])).err
-  const restart = /Restart the clients against this cluster/
+  const restart = /Stop the clients that still use the source/
   for (const action of ['promote', 'failover', 'reverse-and-start', 'reverse-and-pause']) {
     match(await stderrOf(action, '--force'), restart)
     doesNotMatch(await stderrOf(action, '--dry-run'), restart)

@@ -64,3 +64,20 @@ test('20 mirrors with long names, a prefix and forwarded traffic take at most tw
     ok(out.split('\n').length <= 2 * 20 + 6, out)
   }
 })
+
+test('mirrors whose links alternate are listed under one heading per link, and keep their order in a pipe', async t => {
+  const before = engine.mirrors
+  t.after(() => (engine.mirrors = before))
+  const links = ['frankfurt-production-to-dublin', 'virginia-production-to-dublin'] as const
+  engine.mirrors = Array.from({ length: 20 }, (_, index) =>
+    fakeMirror(`shop.latam.payments-changelog.v${index}`, { linkName: links[index % 2] ?? '', lagMax: index }),
+  )
+  const names = engine.mirrors.map(mirror => mirror.mirrorTopicName)
+  const { out } = await lockstepAt(url, ['mirror', 'list'], { columns: 80 })
+  deepStrictEqual(
+    out.match(/^(Link: \S+|shop\S+)/gm),
+    links.flatMap((link, rest) => [`Link: ${link}`, ...names.filter((_, index) => index % 2 === rest)]),
+  )
+  ok(out.split('\n').length <= 30, out)
+  deepStrictEqual((await lockstepAt(url, ['mirror', 'list'])).out.match(/(?<=dublin +)shop\S+/g), names)
+})

@@ -19,6 +19,9 @@ export interface Column<Row> {
   readonly onScreen?: Partial<Pick<Column<Row>, 'heading' | 'text'>>
 }
 
+export const showsScreenColumns = ({ terminal, hasScreenColumns }: CommandContext): boolean =>
+  hasScreenColumns ?? terminal.outIsScreen
+
 /** Prints rows; an empty list says so to people and is [] for machines. */
 export function printRows<Row>(
   context: CommandContext,
@@ -33,7 +36,7 @@ export function printRows<Row>(
   if (rows.length === 0) return context.terminal.out(`${view.empty}\n`)
   printTable(
     context.terminal,
-    columns.map(column => textColumn(context.terminal.outIsScreen ? { ...column, ...column.onScreen } : column, rows)),
+    columns.map(column => textColumn(showsScreenColumns(context) ? { ...column, ...column.onScreen } : column, rows)),
   )
 }
 
@@ -60,18 +63,30 @@ export function printReport(
     readonly lines: readonly string[]
     readonly data: object
     readonly warnings?: readonly string[] | undefined
+    /** The codes of the first warnings. */
+    readonly codes?: readonly string[] | undefined
   },
 ): void {
-  const { lines, data, warnings = [] } = report
+  const { lines, data, warnings = [], codes = [] } = report
   if (context.format !== 'human') return printData(context, { ...data, warnings })
   for (const line of lines) context.terminal.out(`${wrapMessage(line, context.terminal.columns())}\n`)
-  printWarnings(context, warnings)
+  for (const [index, text] of warnings.entries())
+    printLabelled(context, codes[index] === 'MIRROR_EXACT' ? 'Note' : 'Warning', [text])
 }
 
 /** Prints to standard error, for people only. Standard output keeps its format. */
-export function printWarnings({ format, terminal }: CommandContext, warnings: readonly string[]): void {
+export function printWarnings(context: CommandContext, warnings: readonly string[]): void {
+  printLabelled(context, 'Warning', warnings)
+}
+
+/** Like warnings, for facts that need no action. */
+export function printNotes(context: CommandContext, notes: readonly string[]): void {
+  printLabelled(context, 'Note', notes)
+}
+
+function printLabelled({ format, terminal }: CommandContext, label: string, texts: readonly string[]): void {
   if (format !== 'human') return
-  for (const warning of warnings) terminal.err(`${wrapText(`Warning: ${singleLine(warning)}`, terminal.columns())}\n`)
+  for (const text of texts) terminal.err(`${wrapText(`${label}: ${singleLine(text)}`, terminal.columns())}\n`)
 }
 
 /** Prints to standard error. Only a screen gets it wrapped. */
@@ -163,9 +178,14 @@ function tableLines(terminal: Terminal, { columns, sections = [], notes = [] }: 
   }
   const labelled = ({ heading, cells }: TextColumn, row: number, indent: string): string =>
     wrapText(`${heading}: ${cells[row]}`, terminal.columns() - indent.length).replace(/^/gm, indent)
-  const body = (columns[0]?.cells ?? []).flatMap((_, row) => [
+  // The rows of a section need not be adjacent in the list.
+  const bySection = Map.groupBy(columns[0]?.cells.keys() ?? [], row =>
+    sections.map(({ cells }) => cells[row]).join('\n'),
+  )
+  const order = [...bySection.values()].flat()
+  const body = order.flatMap((row, index) => [
     ...sections
-      .filter(({ cells }) => cells[row] !== cells[row - 1])
+      .filter(({ cells }) => cells[row] !== cells[order[index - 1] ?? -1])
       .map(section => `\n${styled(terminal, 'bold', labelled(section, row, ''))}`),
     ...rowLines(columns.map(({ cells }) => paint(terminal, cells[row] ?? ''))),
     ...notes.filter(({ cells }) => cells[row] !== '').map(note => labelled(note, row, '  ')),
@@ -199,7 +219,7 @@ function cell<Row>(column: Column<Row>, row: Row): string {
 const GOOD = /^(ACTIVE|PASSED|YES|SYNCED|HEALTHY|INCLUDE|EQUAL)$/
 const BAD = /^(FAILED|IN_ERROR|LINK_FAILED|UNAVAILABLE|SOURCE_UNAVAILABLE|CONFLICT|NO|DIFFERENT|UNHEALTHY)$/
 const NOTED =
-  /^(PAUSED|LINK_PAUSED|DEGRADED|PENDING_\w+|WARNING|UNKNOWN|WAITING|SKIPPED|IN_USE|STALE|CLAMPED|INCOMPLETE)$/
+  /^(PAUSED|LINK_PAUSED|DEGRADED|PENDING_\w+|WARNING|UNKNOWN|NOT_TESTED|WAITING|SKIPPED|IN_USE|STALE|CLAMPED|INCOMPLETE)$/
 
 /** Colours a text that consists of states, such as "ACTIVE (DEGRADED)". */
 export function paint(terminal: Terminal, text: string): string {

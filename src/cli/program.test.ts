@@ -218,7 +218,7 @@ test('failover --wait follows the topics until they are STOPPED', async () => {
   ]
   const result = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west', '--wait=5'])
   strictEqual(result.code, 0)
-  match(result.err, /^orders: STOPPED\nRestart the clients .*\n$/)
+  match(result.err, /^orders: STOPPED\nStop the clients .*\n$/)
 })
 
 test('an error of the node goes to stderr with its hint and exit code 1', async () => {

@@ -67,3 +67,16 @@ test('a stored password is never shown, and its file must be private', async t =
   const { code, err } = await run('context list')
   deepStrictEqual([code, /is damaged/.test(err), /s3cret/.test(err)], [2, true, false])
 })
+
+test('a context that would send its password over a network without TLS gets a warning', async t => {
+  const { run } = await started(t)
+  const warningOf = async (url: string, credentials = ' --user ann --password-env PW') =>
+    (await run(`context create east --force --url ${url}${credentials}`)).err
+  match(
+    await warningOf('https://a.invalid,http://b.invalid:8090'),
+    /unencrypted to http:\/\/b\.invalid:8090\. Use https/,
+  )
+  for (const url of ['https://a.invalid', 'http://127.0.0.1:8090', 'http://[::1]:8090', 'http://localhost'])
+    strictEqual(await warningOf(url), '', url)
+  strictEqual(await warningOf('http://a.invalid', ''), '')
+})

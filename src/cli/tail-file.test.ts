@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { TailFile } from './commands/tail/tail-file.ts'
+import { type FileBatch, TailFile } from './commands/tail/tail-file.ts'
 
 let folder: string
 let whole: Buffer
@@ -20,16 +20,25 @@ async function opened(bytes: Buffer): Promise<TailFile> {
   return await TailFile.open(path)
 }
 
+async function batchesOf(file: TailFile): Promise<FileBatch[]> {
+  const batches: FileBatch[] = []
+  for await (const batch of file.batches()) batches.push(batch)
+  return batches
+}
+
 test('a transaction ends with the next marker of its producer, and is open without one', async () => {
   const file = await opened(whole)
-  const found = file.batches.map(batch => [batch.baseOffset, batch.lastOffset, file.endOf(batch)])
+  const found = (await batchesOf(file)).map(batch => [
+    batch.header.baseOffset,
+    batch.header.lastOffset,
+    file.endOf(batch),
+  ])
   deepStrictEqual(found, [
     [8, 9, 'open'],
     [10, 10, 'aborted'],
     [11, 11, 'open'],
     [12, 12, 'open'],
   ])
-  await file.close()
 })
 
 test('a file that is cut short or damaged is refused, wherever that is', async () => {
@@ -41,7 +50,6 @@ test('a file that is cut short or damaged is refused, wherever that is', async (
   const flipped = Buffer.from(whole)
   flipped[70] = (flipped[70] ?? 0) ^ 1
   const file = await opened(flipped)
-  const [first] = file.batches
-  await rejects(async () => first && (await file.read(first)), /CRC/i)
-  await file.close()
+  const [first] = await batchesOf(file)
+  await rejects(async () => first && file.decode(first, () => true), /tail\.log: .*CRC/)
 })

@@ -103,7 +103,7 @@ test('waiting goes on while the node is away', async t => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const { code, err } = await lockstepAt(url, ['mirror', 'promote', 'orders', '--link', 'west', '--force', '--wait'])
   deepStrictEqual([code, checks], [0, []])
-  match(err, /^The node is unavailable\. .*\norders: STOPPED\nRestart the clients .*\n$/)
+  match(err, /^The node is unavailable\. .*\norders: STOPPED\nStop the clients .*\n$/)
 })
 
 test('waiting for a reverse shows both sides, ends when both are there, and says how long nobody could write', async t => {
@@ -131,7 +131,7 @@ test('waiting for a reverse shows both sides, ends when both are there, and says
   const { code, err } = await lockstepAt(url, args)
   deepStrictEqual([code, checks], [0, []])
   match(err, /^orders: PENDING_SYNCHRONIZE; remote cluster: PENDING_MIRROR \(closed at 5\)\n/)
-  match(err, /\nWrites were blocked for 812 ms; 1 transaction aborted\.\nRestart the clients .*\n$/)
+  match(err, /\nWrites were blocked for 812 ms; 1 transaction aborted\.\nStop the clients .*\n$/)
 })
 
 test('Ctrl-C ends the waiting only, with its own exit code', async t => {

@@ -1,15 +1,11 @@
 /** Numbers in sentences and tables for people. Called by the commands. */
+import { counted, grouped } from '../core/counted.ts'
 import { durationText } from '../core/duration-text.ts'
 import { catchUpText } from '../rest/schemas/catch-up-text.ts'
 import type { CatchUp } from '../rest/schemas/lag.ts'
 
-/** "1 topic", "12,345 topics". */
-export const counted = (count: number, noun: string): string => `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`
-
-/** Digits in groups of three. */
-export const grouped = (value: number): string => value.toLocaleString('en-US', { maximumFractionDigits: 0 })
-
 export { byteText } from '../core/byte-text.ts'
+export { counted, grouped }
 
 /** "75%, 3 min 20 s left (1,000 of 4,000 records remaining)". */
 export const catchUpDetails = (catchUp: CatchUp): string =>

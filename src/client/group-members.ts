@@ -7,7 +7,7 @@ import { ConsumerGroupDescribeApi } from '../protocol/messages/69-consumer-group
 import { ShareGroupDescribeApi } from '../protocol/messages/77-share-group-describe.ts'
 import { StreamsGroupDescribeApi } from '../protocol/messages/89-streams-group-describe.ts'
 import { checked } from './broker-error.ts'
-import { listGroups } from './group-requests.ts'
+import { byGroupId, listGroups } from './group-requests.ts'
 import type { Connection, SharedApi } from './shared-requests.ts'
 
 /** These versions report an unknown group, or one of another type, as Dead. */
@@ -64,8 +64,6 @@ function describeOtherTypes(connection: Connection, groupIds: readonly string[])
   if (serves(StreamsGroupDescribeApi)) sent.push(connection.send(StreamsGroupDescribeApi, request))
   return Promise.all(sent.map(async each => byGroupId((await each).response.groups)))
 }
-
-const byGroupId = (groups: readonly DescribedGroup[]): Described => new Map(groups.map(group => [group.groupId, group]))
 
 export function memberOf(member: DescribedGroup['members'][number]): GroupMember {
   const { memberId, clientId, clientHost } = member

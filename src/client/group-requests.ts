@@ -22,7 +22,7 @@ const OFFSET_FETCH = { min: 2, max: 9 }
 const itemsMax = 1000
 
 const keyOf = (groupId: string): string => groupId
-const byGroupId = <Group extends { readonly groupId: string }>(groups: readonly Group[]): Map<string, Group> =>
+export const byGroupId = <Group extends { readonly groupId: string }>(groups: readonly Group[]): Map<string, Group> =>
   new Map(groups.map(group => [group.groupId, group]))
 
 export type Coordinators = Map<string, { readonly errorCode: number; readonly nodeId: number }>

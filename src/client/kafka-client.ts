@@ -1,5 +1,7 @@
 /** The client of one Kafka cluster: a pool of connections, metadata, and requests that follow partition leaders. */
+
 import type { SourceTopic } from '../core/cluster-metadata.ts'
+import { SerialQueue } from '../core/serial-queue.ts'
 import { SourceError } from '../core/source-error.ts'
 import { type Acl, describeAcls } from './acl-requests.ts'
 import { BrokerClient } from './broker-client.ts'
@@ -36,6 +38,8 @@ export class KafkaClient {
   /** Requests to partition leaders, without the API timeout. */
   readonly leaders: SourcePartitions
   readonly timeout: ApiTimeout
+  /** The requests of the lane `mutation` take turns, so that none is sent behind one that gets throttled. */
+  readonly mutations = new SerialQueue()
   readonly #metadata: NamesCall<MetadataResult>
 
   constructor(options: BrokerPoolOptions) {

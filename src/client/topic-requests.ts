@@ -1,8 +1,11 @@
-/** Requests that create, configure and delete topics. The caller reads the error code of each result. */
+/** Requests that create, grow, configure and delete topics. The caller reads the error code of each result. */
 
 import { checkRemoval, type RemovalEvidence } from '../core/evidence.ts'
+import type { Uuid } from '../core/uuid.ts'
+import { withThrottle } from '../network/mutation-quota.ts'
 import { CreateTopicsApi, type CreateTopicsResponse } from '../protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi, type DeleteTopicsResponse } from '../protocol/messages/20-delete-topics.ts'
+import { CreatePartitionsApi, type CreatePartitionsResponse } from '../protocol/messages/37-create-partitions.ts'
 import {
   IncrementalAlterConfigsApi,
   type IncrementalAlterConfigsResponse,
@@ -33,7 +36,7 @@ interface Options {
 }
 
 /** Below the default request timeout, so that the controller's response arrives. */
-export const CONTROLLER_TIMEOUT_MS = 20_000
+const CONTROLLER_TIMEOUT_MS = 20_000
 const TOPIC_RESOURCE = 2
 const SET = 0
 const DELETE = 1
@@ -50,7 +53,22 @@ export async function createTopics(
     assignments: [...assignments].map(([partitionIndex, brokerIds]) => ({ partitionIndex, brokerIds })),
     configs: [...configs].map(([key, value]) => ({ name: key, value })),
   }))
-  return (await connection.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })).response.topics
+  const { response } = await connection.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })
+  return withThrottle(response.topics, response.throttleTimeMs)
+}
+
+export async function createPartitions(
+  connection: Connection,
+  growths: readonly { readonly name: string; readonly count: number }[],
+  { timeoutMs = CONTROLLER_TIMEOUT_MS, signal }: Omit<Options, 'validateOnly'>,
+): Promise<CreatePartitionsResponse['results']> {
+  const topics = growths.map(growth => ({ ...growth, assignments: null }))
+  const { response } = await connection.send(
+    CreatePartitionsApi,
+    { topics, timeoutMs, validateOnly: false },
+    { signal },
+  )
+  return withThrottle(response.results, response.throttleTimeMs)
 }
 
 export const configOperations = (changes: ConfigAlteration['changes']) =>
@@ -70,14 +88,21 @@ export async function alterTopicConfigs(
   return response.responses
 }
 
+/** With `topicIds`, a late request cannot delete a successor of these topics. */
 export async function deleteTopics(
   connection: Connection,
   topicNames: readonly string[],
   evidence: RemovalEvidence<string>,
-  { timeoutMs = CONTROLLER_TIMEOUT_MS, signal }: Omit<Options, 'validateOnly'>,
+  {
+    timeoutMs = CONTROLLER_TIMEOUT_MS,
+    signal,
+    topicIds,
+  }: Omit<Options, 'validateOnly'> & { readonly topicIds?: readonly Uuid[] },
 ): Promise<DeleteTopicsResponse['responses']> {
   checkRemoval('topic', topicNames, evidence)
-  const version = connection.versionFor(DeleteTopicsApi.key, { min: 1, max: 5 })
-  const request = { topics: [], topicNames, timeoutMs }
-  return (await connection.send(DeleteTopicsApi, request, { version, signal })).response.responses
+  const version = connection.versionFor(DeleteTopicsApi.key, topicIds ? { min: 6, max: 6 } : { min: 1, max: 5 })
+  const topics = topicIds?.map(topicId => ({ name: null, topicId })) ?? []
+  const request = { topics, topicNames: topicIds ? [] : topicNames, timeoutMs }
+  const { response } = await connection.send(DeleteTopicsApi, request, { version, signal })
+  return withThrottle(response.responses, response.throttleTimeMs)
 }

@@ -78,6 +78,14 @@ export type ReplicaEvidence =
   | { readonly reason: 'topic_deleted'; readonly deletedTopicId: string }
   | { readonly reason: 'replica_moved'; readonly replicas: readonly number[] }
 
+/** Permits deleting a fenced topic that a new mirror replaces. */
+export interface ReplacementEvidence {
+  readonly reason: 'replaced'
+  /** The log end offsets below which every record is exported or at the remote cluster; index = partition. */
+  readonly recordedEnds: readonly number[]
+  readonly presentEnds: readonly number[]
+}
+
 export type RecordEvidence = StartEvidence | TruncationEvidence | DropEvidence | ReplicaEvidence
 
 interface Acl {
@@ -143,6 +151,13 @@ export function checkReplicaRemoval(
       ? evidence.deletedTopicId === topicId
       : evidence.replicas.length > 0 && !evidence.replicas.includes(brokerId)
   if (!isPermitted) throw new MissingEvidence(`delete the log of ${name}`, evidence)
+}
+
+/** Throws MissingEvidence unless every log of the topic still ends where it was compared and exported. */
+export function checkReplacement(topic: string, evidence: ReplacementEvidence): void {
+  const { recordedEnds, presentEnds } = evidence
+  if (presentEnds.length === 0 || !presentEnds.every(isOffset) || String(presentEnds) !== String(recordedEnds))
+    throw new MissingEvidence(`delete the topic ${topic}`, evidence)
 }
 
 /** Throws MissingEvidence unless the evidence names every item. */

@@ -38,3 +38,7 @@ export const worstFirst = (a: Finding, b: Finding): number =>
 
 /** The subject of a failure with which a node refuses to start, whatever the state of the cluster. */
 export const CONFIGURATION = 'configuration'
+
+/** The commands of the findings that need attention. */
+export const remedyCommands = (findings: readonly Pick<Finding, 'status' | 'commands'>[]): string[] =>
+  findings.flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))

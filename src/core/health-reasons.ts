@@ -80,11 +80,21 @@ const rows = {
     remedy: 'Restart the missing replicas.',
     appliesTo: 'following',
   },
+  STOP_BLOCKED: {
+    level: 'UNHEALTHY',
+    words: 'in a blocked failover or promote',
+    cause: 'A step of a failover or promote fails and is retried. The topic is neither mirrored nor writable.',
+    remedy: 'Remove the cause that the message names. The mirror then stops by itself.',
+    appliesTo: 'unstopped',
+    isAdvisory: true,
+  },
   PARTITION_BLOCKED: {
     level: 'UNHEALTHY',
     words: 'blocked',
     cause: 'A fetch or append fails and is retried. In client mode, a source transaction has been open for 30 seconds.',
-    remedy: 'Remove the cause that the message names. The partition then continues by itself.',
+    remedy:
+      'Remove the cause that the message names. The partition then continues by itself. ' +
+      'If the source topic was deleted or recreated, fail over or delete the mirror.',
     appliesTo: 'following',
   },
   RECORDS_MISSING: {
@@ -126,7 +136,8 @@ const rows = {
     level: 'UNHEALTHY',
     words: 'with stranded records',
     cause: 'The old source of a stopped mirror has [more records](../migration.md#stranded-records).',
-    remedy: 'Move the remaining producers to this cluster, then copy the records.',
+    remedy:
+      'Move the remaining producers to this cluster, then copy the records. If the other cluster has failed over since, restore this one instead.',
     appliesTo: 'any',
   },
   SOURCE_WRITE_BLOCKED: {
@@ -194,6 +205,13 @@ const rows = {
     remedy: 'Wait for the cutover, or abort it.',
     appliesTo: 'unstopped',
   },
+  CREATION_THROTTLED: {
+    level: 'DEGRADED',
+    words: 'waiting for a quota',
+    cause: "The destination's `controller_mutation_rate` quota delays the creation of mirror topics.",
+    remedy: "Wait, or raise the quota of the nodes' principal.",
+    appliesTo: 'unstopped',
+  },
   IN_TRANSITION: {
     level: 'DEGRADED',
     words: 'changing state',
@@ -233,7 +251,7 @@ const rows = {
   RECORDS_DELETED_EARLY: {
     level: 'DEGRADED',
     words: 'with records that were deleted early',
-    cause: "The mirror lacks records that the source has, and that are within the mirror's own `retention.ms`.",
+    cause: "The mirror lacks records that the source has, and that are within the mirror's own retention.",
     remedy: 'If applications need them, delete the mirror and create it again. The reason ends when they expire.',
     appliesTo: 'unstopped',
     hasOwnCheck: true,

@@ -25,6 +25,10 @@ export const mirrorActionOptions = {
   },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
+  recopy: {
+    field: 'recopy',
+    summary: 'replace a diverged topic by a new mirror, if it cannot be truncated (client mode)',
+  },
 } as const
 
 export type MirrorActionOption = keyof typeof mirrorActionOptions
@@ -42,8 +46,6 @@ export interface MirrorActionRow {
   readonly endsAtPeer?: boolean
   /** Involves the remote cluster, and needs the ALTER permission on this one. */
   readonly bidirectional?: boolean
-  /** Turns a topic that has records into a mirror, which not every destination can. */
-  readonly needsTakeover?: boolean
   readonly losesData?: boolean
   /** Clients move to this cluster afterwards, so the result shows `RESTART_CLIENTS`. */
   readonly movesClients?: boolean
@@ -51,8 +53,8 @@ export interface MirrorActionRow {
 
 /** A running consumer validates its position against leader epochs, and a mirror's differ from its source's. */
 export const RESTART_CLIENTS =
-  'Restart the clients against this cluster if they still use the source. Those that have moved keep running. ' +
-  'A running consumer that is only redirected, for example through DNS, can skip or repeat records.'
+  'Stop the clients that still use the source, change their address to this cluster, and start them. Those that have ' +
+  'moved keep running. A running client that is only redirected, for example through DNS, can skip or lose records.'
 
 /** An active mirror shows its link's problem as its status. */
 const following = ['ACTIVE', 'LINK_PAUSED', 'LINK_FAILED', 'SOURCE_UNAVAILABLE'] as const
@@ -64,7 +66,6 @@ const reversal = {
   endsAtPeer: true,
   movesClients: true,
   bidirectional: true,
-  needsTakeover: true,
 } as const
 
 const rows = {
@@ -108,11 +109,10 @@ const rows = {
   'truncate-and-restore': {
     label: 'Restore',
     summary: 'truncate and mirror again: a former source (bidirectional links), or a mirror with foreign records',
-    options: ['paused', 'exportDivergent'],
+    options: ['paused', 'exportDivergent', 'recopy'],
     reached: [...following, 'PAUSED'],
     abandoned: ['STOPPED', 'PENDING_MIRROR'],
     bidirectional: true,
-    needsTakeover: true,
     losesData: true,
   },
 } as const
@@ -137,6 +137,11 @@ export function hasCompleted(
   const { reached = [], endsAtPeer = false } = findMirrorAction(action) ?? {}
   return reached.includes(mirror.mirror_status) && (!endsAtPeer || typeof mirror.reversal?.read_only_ms === 'number')
 }
+
+/** Replaces the advice to move the producers here. The other cluster may have failed over last, and be the primary. */
+export const CHOOSE_STANDBY =
+  'Each cluster has been the primary of this topic. Keep the producers on the present primary, and run ' +
+  '"lockstep mirror truncate-and-restore" on the other cluster'
 
 /** Qualifies the advice to copy stranded records, in health reasons, the CLI and the web UI. */
 export const RETRIED_RECORDS =

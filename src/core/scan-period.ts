@@ -1,9 +1,16 @@
-/**
- * The period of a scan that only backs up events. It grows with the number of items, so that an idle node stays idle.
- */
+/** Scans that only back up events. They slow down as the number of items grows, so that an idle node stays idle. */
 
 const ITEMS_PER_PERIOD = 200
 const FACTOR_MAX = 6
+const ITEMS_PER_TURN_MIN = 500
+const TURNS_MAX = 15
 
 export const scanPeriodMs = (shortestMs: number, items: number): number =>
   shortestMs * Math.min(FACTOR_MAX, Math.max(1, items / ITEMS_PER_PERIOD))
+
+/** Returns the entries that have waited longest, and moves them to the end. Every entry is in one of 15 turns. */
+export function takeTurn<Key, Item>(items: Map<Key, Item>): [Key, Item][] {
+  const taken = [...items.entries().take(Math.max(ITEMS_PER_TURN_MIN, Math.ceil(items.size / TURNS_MAX)))]
+  for (const [key, item] of taken) if (items.delete(key)) items.set(key, item)
+  return taken
+}

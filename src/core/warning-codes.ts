@@ -10,6 +10,7 @@ export const warningCodes = {
   FORWARDING_RISK: 'Forwarded producers could get errors that they do not retry.',
   LINK_STATE_DELETED: 'The deletion of a link removes its history, and leaves its ACLs.',
   // New mirrors
+  MIRROR_EXACT: 'A dry run has found that a new mirror can be exact, and states its size. This needs no action.',
   MIRROR_PREVIEW: 'A new mirror has a limit or a cost, such as fillers or a missing permission.',
   CONFIG_NOT_COPIED: 'A topic config of the source is not copied.',
   CHAIN_NOT_CHECKED: 'The clusters behind the source could not be checked for a loop.',
@@ -22,7 +23,7 @@ export const warningCodes = {
   LAG_OUTDATED: 'The last known lag omits records that the source has received since.',
   END_UNKNOWN: 'The end offsets or the markers of the handover could not be read.',
   PARTITIONS_OMITTED: 'The source topic has partitions that the mirror lacks.',
-  TOPICS_LEFT_BEHIND: 'Source topics match the selection, but have no mirror.',
+  TOPICS_LEFT_BEHIND: 'Selected source topics have no mirror, or the source topics could not be listed.',
   SOURCE_WRITES: 'The source topic has received writes recently, or could not be checked for them.',
   COPY_UNCHECKED: 'A part of the mirror has not been compared with its source.',
   COPY_DAMAGED: 'The mirror is not an exact copy.',
@@ -37,8 +38,8 @@ export const warningCodes = {
   TRUNCATION: 'A restore or repair truncates more than the divergent records, or exports them.',
   // Groups
   GROUPS_NOT_SYNCED: 'The offsets of some groups could not be synced.',
-  GROUP_COMMITS_PENDING:
-    'A transaction at the source holds the last commit of a group, or the source cannot report that.',
+  GROUP_COMMITS_PENDING: 'A transaction at the source holds the last commit of a group.',
+  GROUP_COMMITS_UNKNOWN: 'A pending transactional commit at the source may have been missed.',
   GROUP_CONFIGS_DIFFER: 'A group has other configs at the destination than at the source.',
   GROUP_CONFIGS_UNKNOWN: 'The configs of a group could not be read at one of the clusters.',
   GROUP_SKIPS_RECORDS: 'A group would skip records that the source has and the mirror lacks.',

@@ -2,10 +2,12 @@
  * Finds the topic configs that a cluster accepts, when it refuses the wanted ones. Kafka accepts or refuses a request
  * as a whole, and a policy's rules cannot be read, so the search sends one request per attempt.
  */
+
 import { RETENTION_KEYS } from '../core/retention-limits.ts'
 import type { RefusedConfig } from '../link/ports/index.ts'
 import type { ApiError } from '../metadata/api-error.ts'
 import { isRefusal } from '../metadata/missing-permission.ts'
+import { asValidation } from '../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
 
 /** A null value deletes the override. */
@@ -89,7 +91,7 @@ export async function createWithAccepted(
   const set = (changes: ConfigChanges): Map<string, string> =>
     new Map([...changes].flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])))
   const attempt = async (changes: ConfigChanges): Promise<ApiError> => {
-    const result = await create(set(changes), true)
+    const result = asValidation(await create(set(changes), true))
     // Another node has been faster, which the last request then reports.
     return result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? { ...result, errorCode: ErrorCode.NONE } : result
   }

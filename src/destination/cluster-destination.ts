@@ -5,8 +5,10 @@
 
 import { ByteBudget } from '../core/byte-budget.ts'
 import { messageOf, OperationalError } from '../core/errors.ts'
+import { checkReplacement, type ReplacementEvidence } from '../core/evidence.ts'
 import type { GroupConfigResult, GroupConfigResults } from '../core/group-config-result.ts'
 import type { Uuid } from '../core/uuid.ts'
+import type { Warning } from '../core/warnings.ts'
 import type {
   AccessFacts,
   AclBinding,
@@ -14,6 +16,7 @@ import type {
   Appender,
   ClusterAcls,
   CreateTopicFailure,
+  CreateTopicOptions,
   CreateTopicResult,
   DestinationAdmin,
   DestinationTopic,
@@ -36,7 +39,8 @@ import {
   topicByName,
 } from '../metadata/metadata-image.ts'
 import { topicConfigs } from '../metadata/topic-configs.ts'
-import { ErrorCode } from '../protocol/errors.ts'
+import { asValidation, outlastThrottle } from '../network/mutation-quota.ts'
+import { ErrorCode, errorName } from '../protocol/errors.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
 import { accessOf, aclsOf, createAcls, deleteAcls } from './cluster-acls.ts'
 import {
@@ -133,10 +137,12 @@ export abstract class ClusterDestination implements ImageSubscriber {
   /** The metadata image is always current, as are the ACLs. */
   async refreshTopics(): Promise<void> {}
 
+  async refreshTopicConfigs(): Promise<void> {}
+
   async refreshAcls(): Promise<void> {}
 
   /** Every mirror is an exact copy. */
-  async previewMirror(): Promise<readonly string[]> {
+  async previewMirror(): Promise<readonly Warning[]> {
     return []
   }
 
@@ -200,19 +206,22 @@ export abstract class ClusterDestination implements ImageSubscriber {
     return configRefusal(groupId, await this.#alterGroupConfigs(groupId, changes))
   }
 
-  async createTopic(request: TopicRequest, options: { validateOnly: boolean }): Promise<CreateTopicResult> {
-    let topic: NewTopic = { ...request, assignments: new Map() }
+  async createTopic(request: TopicRequest, options: CreateTopicOptions): Promise<CreateTopicResult> {
     try {
-      const assignments = await this.placeTopic(topic)
-      if (assignments.size > 0) topic = { ...topic, assignments, partitions: -1, replicationFactor: -1 }
-      const { errorCode, errorMessage, name, topicId } = await (options.validateOnly
-        ? this.validateTopic
-        : this.#createTopic)(topic)
+      const replicationFactor = await this.replicationFactorOf(request, options)
+      // Each attempt places the topic again, because nodes and brokers can change during a throttle.
+      const attempt = async (): Promise<CreatedTopic> => {
+        let topic: NewTopic = { ...request, replicationFactor, assignments: new Map() }
+        const assignments = await this.placeTopic(topic)
+        if (assignments.size > 0) topic = { ...topic, assignments, partitions: -1, replicationFactor: -1 }
+        return options.validateOnly ? asValidation(await this.validateTopic(topic)) : await this.#createTopic(topic)
+      }
+      const { errorCode, errorMessage, name, topicId } = await outlastThrottle(attempt, options.onThrottled)
       if (errorCode === ErrorCode.NONE) return { ok: true, topic: { name, topicId, partitions: request.partitions } }
       return {
         ok: false,
         reason: creationFailures.get(errorCode) ?? 'failed',
-        message: errorMessage ?? `error code ${errorCode}`,
+        message: errorMessage ?? errorName(errorCode),
       }
     } catch (error) {
       const message = messageOf(error)
@@ -221,6 +230,18 @@ export abstract class ClusterDestination implements ImageSubscriber {
       const mayExist = (error instanceof OperationalError && error.retriable) || this.topic(request.name) !== undefined
       return { ok: false, reason: mayExist ? 'unknown' : 'failed', message }
     }
+  }
+
+  configKeysOf(topicId: Uuid): readonly string[] {
+    return [...topicConfigs.keys()].filter(key => this.topicConfig(topicId, key)?.overridden)
+  }
+
+  async removeReplaced(topic: Omit<DestinationTopic, 'partitions'>, evidence: ReplacementEvidence): Promise<void> {
+    checkReplacement(topic.name, evidence)
+    const [result] = await this.#options.controller.deleteTopics([{ name: null, topicId: topic.topicId }])
+    if (result && result.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID)
+      requireSuccess(result, `topic ${topic.name} could not be deleted`)
+    if (this.topicById(topic.topicId)) throw new Error(`this node has not seen the deletion of topic ${topic.name} yet`)
   }
 
   async createPartitions(topicId: Uuid, count: number): Promise<void> {
@@ -286,6 +307,11 @@ export abstract class ClusterDestination implements ImageSubscriber {
   onImage(_image: MetadataImage, delta: MetadataDelta): void {
     if (delta.changedTopics.size === 0 && delta.deletedTopics.size === 0) return
     for (const listener of this.#listeners) listener()
+  }
+
+  /** Resolves to the replication factor for `placeTopic`. Rejects with an Error whose `cause` is the error code. */
+  protected async replicationFactorOf(request: TopicRequest, _options: CreateTopicOptions): Promise<number> {
+    return request.replicationFactor
   }
 
   /** Rejects if the topic has no valid replica assignment. */

@@ -54,15 +54,19 @@ export function topicCreations(
   controller: Pick<Controller, 'createTopics'>,
   options: { readonly validateOnly: boolean },
 ): Command<NewTopic, CreatedTopic> {
-  return batched<NewTopic, CreatedTopic>(topics => controller.createTopics(topics, options), {
-    keyOf: ({ name }) => name,
-    sizeOf: ({ partitions, assignments, configs }) => 1 + Math.max(partitions, assignments.size) + configs.size,
-  })
+  return batched<NewTopic, CreatedTopic>(
+    topics => controller.createTopics(topics, { ...options, returnsThrottle: true }),
+    {
+      keyOf: ({ name }) => name,
+      sizeOf: ({ partitions, assignments, configs }) => 1 + Math.max(partitions, assignments.size) + configs.size,
+    },
+  )
 }
 
+/** Does not wait for the mutation quota, because a stop waits for this command. The partition sync retries. */
 export const topicGrowths = (controller: Pick<Controller, 'createPartitions'>): Command<PartitionGrowth> =>
   batched<PartitionGrowth, ApiError & { readonly name: string }>(
-    topics => controller.createPartitions(topics, { validateOnly: false }),
+    topics => controller.createPartitions(topics, { validateOnly: false, returnsThrottle: true }),
     { keyOf: ({ name }) => name, sizeOf: ({ newCount }) => newCount },
   )
 

@@ -67,6 +67,12 @@ async function joined(t: TestContext): Promise<DestinationAdapter> {
   const controller: Controller = Object.assign(Object.create(cluster.controller), {
     createTopics: (topics: NewTopic[], options: { validateOnly: boolean }) =>
       Promise.all(topics.map(topic => create(topic, options.validateOnly))),
+    deleteTopics: async (topics: { topicId: Uuid }[]) =>
+      topics.map(({ topicId }) => {
+        cluster.topics.delete(cluster.image.topics.get(topicId)?.name ?? '')
+        destination.onImage(cluster.image, wholeImageDelta(cluster.image))
+        return { name: null, topicId, errorCode: ErrorCode.NONE }
+      }),
     createPartitions: async (topics: PartitionGrowth[]) => topics.map(grow),
   })
   const replicas = {
@@ -130,17 +136,17 @@ function fenceOn(cluster: FakeCluster): void {
   cluster.brokerProducerIdEnd = 1000n
 }
 
-destinationContract('LocalDestination', ['truncate', 'takeover'], async t => (await standalone(t)).local)
-destinationContract('JoinedDestination', ['truncate', 'takeover', 'fence'], joined)
+destinationContract('LocalDestination', ['truncate', 'markers'], async t => (await standalone(t)).local)
+destinationContract('JoinedDestination', ['truncate', 'markers', 'fence'], joined)
 destinationContract('the client mode adapter', ['fence'], async t => (await ClientBench.start(t)).open())
 destinationContract(
   'the fake',
-  ['truncate', 'takeover'],
+  ['truncate', 'markers'],
   fake(() => {}),
 )
-destinationContract('the fake with a fence', ['truncate', 'takeover', 'fence'], fake(fenceOn))
+destinationContract('the fake with a fence', ['truncate', 'markers', 'fence'], fake(fenceOn))
 destinationContract(
   'the fake that cannot truncate',
-  [],
+  ['markers'],
   fake(cluster => Object.assign(cluster, { canTruncate: false })),
 )

@@ -1,5 +1,5 @@
 /** What clients may do to a topic, by what the link engine says of it. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { WriteStatus } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
@@ -52,4 +52,22 @@ test('among other brokers a mirror keeps the configs that keep their clients out
   equal(codes(own).at(-1), undefined)
   equal(codes(own, among).at(-1), ErrorCode.POLICY_VIOLATION)
   equal(codes({ kind: 'writable' }, among).at(-1), undefined)
+})
+
+// Every refusal used to advise a promote or a failover.
+test('a refused config change names the remedy for that config', () => {
+  const among = { producedTo: new Set<string>(), overriddenConfigs: new Set(['retention.ms', 'compression.type']) }
+  const refusal = (key: string, copied: readonly string[]): string => {
+    const status = {
+      kind: 'mirror',
+      message: 'promote it',
+      takesMarkers: false,
+      copiedConfigs: new Set(copied),
+    } as const
+    return linkWriteGate(() => status, among).refusal('id', 't', { alterConfigs: [key] })?.message ?? ''
+  }
+  match(refusal('retention.ms', ['retention.ms']), /remove retention.ms and retention.bytes from .*sync\.include\.$/)
+  match(refusal('cleanup.policy', ['cleanup.policy']), /source\. Change the source topic's config instead\.$/)
+  match(refusal('retention.ms', []), /"lockstep mirror update"/)
+  match(refusal('compression.type', []), /after a promote or failover/)
 })

@@ -1,5 +1,6 @@
 /** Implements the broker's WriteGate from the link state: only its link writes to a mirror. */
-import type { WriteStatus } from '../link/ports/index.ts'
+import { RETENTION_KEYS } from '../core/retention-limits.ts'
+import { copiedConfigRemedy, type WriteStatus } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import type { ClientWrite, WriteGate, WriteRefusal } from '../replica/write-gate.ts'
 
@@ -38,7 +39,7 @@ export function linkWriteGate(
         case 'unknown':
           return { errorCode: retriableCode(write), message: status.message }
         case 'mirror':
-          return refusalOfMirror(status, write, overriddenConfigs)
+          return refusalOfMirror(topic, status, write, overriddenConfigs)
       }
     },
   }
@@ -66,6 +67,7 @@ function refusalOfOwn(topic: string, write: ClientWrite): WriteRefusal | undefin
 }
 
 function refusalOfMirror(
+  topic: string,
   status: Extract<WriteStatus, { kind: 'mirror' }>,
   write: ClientWrite,
   overriddenConfigs: AmongBrokers['overriddenConfigs'],
@@ -74,11 +76,18 @@ function refusalOfMirror(
   if (typeof write !== 'object') return policyViolation(status.message)
   const copied = write.alterConfigs.filter(key => status.copiedConfigs?.has(key) ?? true)
   if (copied.length > 0)
-    return policyViolation(`${status.message} Its configs ${copied.join(', ')} are copied from the source.`)
+    return policyViolation(
+      status.copiedConfigs
+        ? `Topic '${topic}' is a mirror, and its link copies ${copied.join(', ')} from the source. ${copiedConfigRemedy(copied)}`
+        : status.message,
+    )
   const overridden = write.alterConfigs.filter(key => overriddenConfigs.has(key))
   if (overridden.length === 0) return undefined
+  const remedy = overridden.every(key => RETENTION_KEYS.some(each => each === key))
+    ? 'Change its retention with "lockstep mirror update" while it is ACTIVE, PAUSED or FAILED.'
+    : 'Make this change after a promote or failover.'
   return policyViolation(
-    `${status.message} Its configs ${overridden.join(', ')} are overridden while mirroring and cannot be changed.`,
+    `Topic '${topic}' is a mirror, and its write fence overrides ${overridden.join(', ')}. ${remedy}`,
   )
 }
 

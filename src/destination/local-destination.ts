@@ -39,6 +39,8 @@ export class LocalDestination extends ClusterDestination implements DestinationA
     takeOver: topicId => this.#beginEpochs(topicId),
     abortTransactions: topic => this.#options.abortTransactions(topic),
     appendAbortMarkers: (topicId, partition) => this.appendAbortMarkers(topicId, partition),
+    configKeysOf: topicId => this.configKeysOf(topicId),
+    removeReplaced: (topic, evidence) => this.removeReplaced(topic, evidence),
   }
 
   constructor(options: LocalDestinationOptions) {

@@ -5,7 +5,7 @@ import { SerialQueue } from '../core/serial-queue.ts'
 import { NotLinkCoordinator, type StateLog, type StateRecord } from '../link/ports/index.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 import { topicByName } from '../metadata/metadata-image.ts'
-import { ErrorCode } from '../protocol/errors.ts'
+import { ErrorCode, errorName } from '../protocol/errors.ts'
 import type { Partition } from '../replica/partition.ts'
 import type { ReplicaSet } from '../replica/replica-set.ts'
 import { LedTopic } from './led-topic.ts'
@@ -76,7 +76,7 @@ export class StateTopic implements StateLog {
       })
       const { errorCode, errorMessage } = created ?? { errorCode: -1, errorMessage: 'no response' }
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
-        throw new Error(`${name} could not be created: ${errorMessage ?? errorCode}`)
+        throw new Error(`${name} could not be created: ${errorMessage ?? errorName(errorCode)}`)
     }
     const topic = topicByName(controller.image, name)
     assert(topic, `${name} was created and is in the image`)

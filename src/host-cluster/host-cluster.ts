@@ -44,7 +44,7 @@ export function checkResult(result: { errorCode: number; errorMessage?: string |
     ? 'use the credentials of a cluster administrator in --command-config'
     : errorMessage
   const message = `cannot ${action}: ${name}${detail ? ` (${detail})` : ''}`
-  throw errorOf(errorCode)?.retriable ? transientError(message) : new Error(message)
+  throw errorOf(errorCode)?.retriable ? transientError(message) : new Error(message, { cause: errorCode })
 }
 
 /** Turns the failure of a `HostCluster.client` call into the errors of `checkResult` and `HostCluster.send`. */
@@ -149,8 +149,9 @@ export class HostCluster {
     broker: number | 'any',
     resourceType: number,
     resourceName: string,
+    configurationKeys: string[] | null = null,
   ): Promise<Map<string, string | null>> {
-    const resources = [{ resourceType, resourceName, configurationKeys: null }]
+    const resources = [{ resourceType, resourceName, configurationKeys }]
     const { results } = await this.send(broker, DescribeConfigsApi, { resources })
     for (const result of results) checkResult(result, 'describe configs')
     return new Map(results.flatMap(({ configs }) => configs.map(({ name, value }) => [name, value])))

@@ -3,9 +3,11 @@ import { messageOf } from '../core/errors.ts'
 import { clientStateTopicName } from '../destination/client/members/names.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
 import { SourceError } from '../link/ports/index.ts'
+import { REST_URL_CONFIG } from '../network/rest-discovery.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { type HostCluster, type HostTopic, transientError } from './host-cluster.ts'
 
+const BROKER_RESOURCE = 4
 const BROKER_LOGGER_RESOURCE = 8
 const REMEDY = 'Use `lockstep mirror failover`, or stop all Lockstep nodes first.'
 
@@ -39,14 +41,24 @@ export function refuseClientMode(topicNames: readonly string[]): void {
 
 /** Clients cannot see broker registrations. But only a Lockstep node has a logger "link"; Kafka uses class names. */
 async function requireKafkaBroker(cluster: HostCluster, id: number, remedy: string): Promise<void> {
-  const loggers = await cluster.configs(id, BROKER_LOGGER_RESOURCE, String(id)).catch(error => {
+  const isNode = await isLockstepNode(cluster, id).catch(error => {
     if (!(error instanceof SourceError)) throw error
     throw new SourceError(
       error.failure,
       `cannot check whether broker ${id} is a running Lockstep node: ${messageOf(error)}`,
     )
   })
-  if (loggers.has('link')) throw new Error(`Lockstep node ${id} is running. ${remedy}`)
+  if (isNode) throw new Error(`Lockstep node ${id} is running. ${remedy}`)
+}
+
+async function isLockstepNode(cluster: HostCluster, id: number): Promise<boolean> {
+  try {
+    return (await cluster.configs(id, BROKER_LOGGER_RESOURCE, String(id))).has('link')
+  } catch (error) {
+    // Kafka 4.0 cannot describe its loggers unless its logging backend is Log4j 2.
+    if (!(error instanceof Error && error.cause === ErrorCode.UNKNOWN_SERVER_ERROR)) throw error
+    return (await cluster.configs(id, BROKER_RESOURCE, String(id), [REST_URL_CONFIG])).has(REST_URL_CONFIG)
+  }
 }
 
 /** A node that lacks the client's listener is missing from the broker list, but it still leads or is in the ISR. */

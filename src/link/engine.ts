@@ -29,7 +29,9 @@ import { sourceTopics } from './operations/links/source-topics.ts'
 import { MirrorFences } from './operations/mirror-fences.ts'
 import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
 import { createDiscoveredMirror, createMirror } from './operations/mirrors/create-mirror.ts'
+import { alterOwnRetention, fencedRetentionKeys } from './operations/mirrors/own-retention.ts'
 import { Reconciler } from './operations/reconciler.ts'
+import { readBatches } from './operations/restore/read-batches.ts'
 import { checkGroupOffsets } from './operations/stop/check-group-offsets.ts'
 import { Verifications } from './operations/verification/verifications.ts'
 import {
@@ -50,6 +52,7 @@ import { StatusPublisher } from './remote/status/status-publisher.ts'
 import { Forwarder } from './runtime/forwarder.ts'
 import { NodeService } from './runtime/node-service.ts'
 import { type OperationContext, recording, requireLink } from './runtime/operation-context.ts'
+import { ThrottledCreations } from './runtime/throttled-creations.ts'
 import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
 import { Coordinatorship } from './state/coordinatorship.ts'
 import { DesiredState } from './state/desired-state.ts'
@@ -96,7 +99,10 @@ export class Engine implements api.LinkEngine {
   readonly deleteLink = this.#operation(deleteLink)
   readonly resetSecretKey = this.#operation(resetSecretKey)
   readonly adoptGroup = this.#operation(adoptGroup)
+  readonly alterOwnRetention = this.#operation(alterOwnRetention)
+  readonly fencedRetentionKeys = (topic: string) => (this.replayed ? fencedRetentionKeys(this.#context, topic) : [])
   readonly moveGroup = this.#operation(moveGroup)
+  readonly readBatches = this.#operation(readBatches)
   readonly listGroupOffsets = this.#query(groupOffsetViews)
   readonly listOwnedAcls = this.#query(ownedAclViews)
   readonly listWithheldAclChanges = this.#query(withheldAclChangeViews)
@@ -117,7 +123,8 @@ export class Engine implements api.LinkEngine {
     const journal = new StateJournal(stateLog, () => this.ready && this.#reconciler.retry(), keyId)
     const changes = new MirrorChanges({ desired, journal, clock })
     const runtime = (linkId: Uuid) => this.#reconciler.runtime(linkId)
-    this.forwarding = new Forwarder({ desired, runtime, clock, logger }, () => this.replayed)
+    const caughtUp = async () => await stateLog.leadership?.caughtUp()
+    this.forwarding = new Forwarder({ desired, runtime, caughtUp, clock, logger }, () => this.replayed)
     this.#context = {
       desired,
       journal,
@@ -136,6 +143,7 @@ export class Engine implements api.LinkEngine {
       chains: new KnownChains(),
       heldTopicIds: new Set(),
       linkDeletions: new Map(),
+      throttledCreations: new ThrottledCreations(clock, logger.child({ component: 'link' })),
       logger: logger.child({ component: 'link' }),
       operations: new KeyedQueues(),
       createDiscovered: (linkId, discovered, signal) =>
@@ -183,6 +191,7 @@ export class Engine implements api.LinkEngine {
     this.forwarding.stop()
     this.#options.nodes?.close()
     this.#options.destination.handOver.interrupt()
+    this.#context.throttledCreations.stop(linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is stopping' }))
     await this.#coordinatorship.stop()
     this.#unsubscribe?.()
     this.events.stop()

@@ -195,6 +195,7 @@ export class ProducerState {
   }
 
   #firstOpenOffset(): number {
+    if (this.#open.size === 0) return Number.POSITIVE_INFINITY
     for (const entry of this.#open.values()) return entry.transactionFirstOffset
     return Number.POSITIVE_INFINITY
   }

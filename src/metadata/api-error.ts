@@ -4,4 +4,6 @@
 export interface ApiError {
   readonly errorCode: number
   readonly errorMessage: string | null
+  /** Only with THROTTLING_QUOTA_EXCEEDED from the controller of a Kafka cluster. */
+  readonly throttleTimeMs?: number
 }

@@ -83,6 +83,8 @@ export interface CreationOptions {
   readonly validateOnly: boolean
   /** Default: nobody minds. An active controller elsewhere keeps the quotas itself. */
   readonly mayMutate?: MutationGate | undefined
+  /** Returns a refusal by the quota of a controller elsewhere at once. By default, the command waits briefly. */
+  readonly returnsThrottle?: boolean
 }
 
 export interface ProducerIdBlock {

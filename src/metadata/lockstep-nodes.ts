@@ -54,6 +54,15 @@ export const isJavaBroker = (image: MetadataImage, brokerId: number): boolean =>
 export const javaBrokers = (image: MetadataImage): BrokerImage[] =>
   byId(image).filter(({ listeners }) => !listeners.has(LOCKSTEP_LISTENER))
 
+/** Kafka 4 supports no metadata.version below 3.3-IV3, and every broker registers the levels that it supports. */
+const KAFKA_4_LEVEL_MIN = 7
+
+/** True while any registered broker runs Kafka 3, whatever the cluster's finalized metadata.version. */
+export const hasKafka3Broker = (image: MetadataImage): boolean =>
+  [...image.brokers.values()].some(
+    ({ features }) => (features.get('metadata.version')?.min ?? KAFKA_4_LEVEL_MIN) < KAFKA_4_LEVEL_MIN,
+  )
+
 /** May lead and be in an ISR: neither fenced nor leaving. */
 export const isActiveBroker = ({
   fenced,

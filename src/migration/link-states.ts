@@ -16,12 +16,20 @@ export async function clientModeState({
   return { state, stored }
 }
 
-/** The ids of the topics that are mirrors, stopped ones too. `topics` are all those that the principal may describe. */
-export async function mirrorTopicIds(cluster: HostCluster, topics: readonly HostTopic[]): Promise<ReadonlySet<string>> {
+/** The state of each mode whose state topic is among `topics`. */
+export async function linkStates(
+  cluster: HostCluster,
+  topics: readonly { readonly name: string }[],
+): Promise<DesiredState[]> {
   const has = (topic: string): boolean => topics.some(({ name }) => name === topic)
-  const states = [
+  return [
     ...(has(stateTopicName) ? [await cluster.retrying(() => fetchLinkState(cluster))] : []),
     ...(has(clientStateTopicName) ? [(await clientModeState(cluster)).state] : []),
   ]
+}
+
+/** The ids of the topics that are mirrors, stopped ones too. `topics` are all those that the principal may describe. */
+export async function mirrorTopicIds(cluster: HostCluster, topics: readonly HostTopic[]): Promise<ReadonlySet<string>> {
+  const states = await linkStates(cluster, topics)
   return new Set(states.flatMap(state => Array.from(state.mirrors(), ({ topicId }) => topicId)))
 }

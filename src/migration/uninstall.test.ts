@@ -2,7 +2,7 @@
 import { deepEqual, doesNotThrow, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../core/uuid.ts'
-import type { HostCluster } from '../host-cluster/host-cluster.ts'
+import { checkResult, type HostCluster } from '../host-cluster/host-cluster.ts'
 import type { StateRecord } from '../link/ports/index.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { versioned } from '../link/state/records/keyed-record.ts'
@@ -60,6 +60,12 @@ test('topics that ACLs hide are unknown, and a stopped Kafka broker is not taken
     await rejects(findTraces(clusterWith(replicas)), /broker 3 is not running/)
 })
 
+test('several stopped nodes are unregistered only if the operator names them', async () => {
+  const cluster = clusterWith([1001, 1002, 1, 2])
+  await rejects(findTraces(cluster), /broker 1002 is not running.*--node-ids/)
+  deepEqual((await findTraces(cluster, [1000, 1001, 1002, 2])).nodes, [1001, 1002])
+})
+
 test("a user's topic or group with Lockstep's prefix is not a trace", async () => {
   const own = ['__lockstep_check_0123456789ab_state', '__lockstep_client_status', '__lockstep_status']
   const traces = await findTraces(
@@ -80,4 +86,16 @@ test('nothing is removed if a node has started while the operator read the promp
   const configs = async (id: number) => new Map(id === 1001 ? [['link', 'INFO']] : [])
   Object.assign(cluster, { brokerIds: [1, 2, 1001], configs })
   await rejects(removeTraces(cluster, traces), /node 1001 is running. Stop all Lockstep nodes first/)
+})
+
+test('a broker that cannot describe its loggers is recognized by its configs', async () => {
+  const cluster = clusterWith([1001, 1, 2])
+  const configs = async (id: number, resourceType: number) => {
+    if (resourceType === 8) checkResult({ errorCode: -1 }, 'describe configs')
+    return new Map([[id === 1001 ? 'rest.advertised.listeners' : 'listeners', null]])
+  }
+  Object.assign(cluster, { configs })
+  const traces = await findTraces(cluster)
+  Object.assign(cluster, { brokerIds: [1, 2, 1001] })
+  await rejects(removeTraces(cluster, traces), /node 1001 is running/)
 })

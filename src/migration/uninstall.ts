@@ -6,6 +6,7 @@ import { checkRemoval, coveredBy } from '../core/evidence.ts'
 import { membersText } from '../core/group-members.ts'
 import { listed } from '../core/listed.ts'
 import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
+import { changeTopicsWithinQuota } from '../destination/client/cache/controller-requests.ts'
 import { isProbe } from '../destination/client/fence/default-access.ts'
 import { storedGrants } from '../destination/client/fence/kept-access.ts'
 import { clientStateTopicName, nodesGroupId } from '../destination/client/members/names.ts'
@@ -45,13 +46,16 @@ const OWN_TOPICS = {
 const OWN_GROUPS = { reason: 'reserved_name', pattern: /^__lockstep_(nodes|check_[0-9a-f]{12})$/ } as const
 const STOP_THEM = 'Stop all Lockstep nodes first.'
 
-/** Changes nothing. Rejects if a node runs, a link exists, or either is unknown. */
-export async function findTraces(cluster: HostCluster): Promise<Traces> {
+/**
+ * Changes nothing. Rejects if a node runs, a link exists, or either is unknown. `nodeIds` are the broker ids that the
+ * operator has named as those of nodes.
+ */
+export async function findTraces(cluster: HostCluster, nodeIds: readonly number[] = []): Promise<Traces> {
   await requireAllTopicsVisible(cluster)
   const all = await cluster.topics()
   const names = all.map(({ name }) => name)
   const topics = coveredBy(names, OWN_TOPICS)
-  const nodes = topics.includes(stateTopicName) ? await joinedNodes(cluster) : []
+  const nodes = topics.includes(stateTopicName) ? await joinedNodes(cluster, nodeIds) : []
   const grants = topics.includes(clientStateTopicName) ? await clientGrants(cluster) : []
   const groupIds = await cluster.retrying(() => cluster.groups())
   const groups = coveredBy(groupIds, OWN_GROUPS)
@@ -80,7 +84,7 @@ async function requireAllTopicsVisible(cluster: HostCluster): Promise<void> {
 }
 
 /** Clients cannot see which registration is a node's. Without links, a node has replicas only of its own topics. */
-async function joinedNodes(cluster: HostCluster): Promise<number[]> {
+async function joinedNodes(cluster: HostCluster, nodeIds: readonly number[]): Promise<number[]> {
   const all = await topicsWithoutRunningNodes(cluster, [], STOP_THEM)
   requireNoLinks(await cluster.retrying(() => fetchLinkState(cluster)))
   const replicasOf = ({ partitions }: HostTopic): number[] => partitions.flatMap(({ replicaNodes }) => replicaNodes)
@@ -98,11 +102,11 @@ async function joinedNodes(cluster: HostCluster): Promise<number[]> {
   }
   // ACLs can hide the other topics of a Kafka broker. Only the first replica of the state topic is sure to be a node.
   const [node] = own.filter(({ name }) => name === stateTopicName).flatMap(replicasOf)
-  const broker = stopped.find(id => id !== node)
+  const broker = stopped.find(id => id !== node && !nodeIds.includes(id))
   if (broker !== undefined)
     throw new Error(
       `broker ${broker} is not running. Start it if it is a Kafka broker. ` +
-        'If it is a Lockstep node, start another node, and run `lockstep node drain` and `lockstep node unregister`.',
+        'If it is a Lockstep node, name it in --node-ids.',
     )
   return stopped
 }
@@ -134,7 +138,7 @@ export function requireNoLinks(state: DesiredState): void {
 /** The state topics go last, so that a repeated run finds whatever is left. */
 export async function removeTraces(cluster: HostCluster, confirmed: Traces): Promise<void> {
   // A node may have started, and a link may have been created, while the operator was reading the list.
-  const found = await findTraces(cluster)
+  const found = await findTraces(cluster, confirmed.nodes)
   const { groups, topics } = confirmed
   const nodes = confirmed.nodes.filter(id => found.nodes.includes(id))
   const ownAcls = { reason: 'ownership_record', recorded: found.acls } as const
@@ -162,7 +166,7 @@ export async function removeTraces(cluster: HostCluster, confirmed: Traces): Pro
     if (names.length > 0)
       await step(`delete ${listed(names)}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () =>
         checkCall(
-          cluster.kafka.pool.sendToAny(connection => deleteTopics(connection, names, OWN_TOPICS, {})),
+          changeTopicsWithinQuota(cluster.kafka, (to, signal) => deleteTopics(to, names, OWN_TOPICS, { signal })),
           'delete topics',
         ),
       )

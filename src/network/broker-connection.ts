@@ -2,9 +2,11 @@
  * A client connection to one Kafka broker that speaks typed messages in negotiated versions; source/, controller/ and
  * replica/ use it.
  */
+
 import type { Clock } from '../core/clock.ts'
 import type { Deadline } from '../core/deadline.ts'
 import { messageOf } from '../core/errors.ts'
+import { IDLE_MS_MAX } from '../core/idle-flows.ts'
 import { version } from '../core/version.ts'
 import { apiOf } from '../protocol/api-registry.ts'
 import { ProduceApi, type ProduceResponse } from '../protocol/messages/00-produce.ts'
@@ -21,6 +23,8 @@ export interface ConnectOptions extends ChannelOptions {
    * Default of every request. A request without an answer in time closes the connection: later answers queue behind it.
    */
   readonly requestTimeoutMs: number
+  /** The connection is closed after this time without a request, unless it is negative. Default: three minutes. */
+  readonly idleMsMax?: number
   /** How we introduce ourselves (KIP-511). */
   readonly software?: ClientSoftware
   /** Told how long each answer took. */
@@ -88,6 +92,7 @@ export class BrokerConnection {
     this.#onResponse = options.onResponse
     this.#apis = options.apis
     this.#usedMs = options.clock.monotonicMs()
+    this.#closeWhenIdle(options.idleMsMax ?? IDLE_MS_MAX)
   }
 
   /** Connects to the first address that answers, learns the broker's api versions, and logs in. */
@@ -196,6 +201,17 @@ export class BrokerConnection {
   /** Closes at once; what waits is rejected with kind closed. */
   close(): void {
     this.#channel.close()
+  }
+
+  #closeWhenIdle(idleMsMax: number): void {
+    if (idleMsMax < 0) return
+    const check = (): void => {
+      const leftMs = idleMsMax - this.idleMs
+      if (leftMs <= 0) this.close()
+      else timer = this.#clock.after(leftMs, check)
+    }
+    let timer = this.#clock.after(idleMsMax, check)
+    void this.closed.then(() => timer.cancel())
   }
 
   /** A timeout would not withdraw a request: the broker reads what it has received even after a reset. */

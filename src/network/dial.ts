@@ -7,6 +7,7 @@ import { ADDRESS_ATTEMPT_MS } from '../core/address-attempt.ts'
 import { type Clock, sleep } from '../core/clock.ts'
 import { durationText } from '../core/duration-text.ts'
 import { messageOf } from '../core/errors.ts'
+import { KEEP_ALIVE_MS } from '../core/idle-flows.ts'
 import { ConnectionError } from './connection-error.ts'
 import { type ClientTls, connectTls, describeTlsError } from './tls/client-tls.ts'
 
@@ -97,11 +98,12 @@ async function dialAddress(options: DialOptions, address: string, allowanceMs: (
   const { host, port, tls } = options
   const socket = tls
     ? connectTls(tls, { host, address, port, onread })
-    : connect({ host: address, port, onread, noDelay: true, keepAlive: true })
+    : connect({ host: address, port, onread, noDelay: true })
   let reached = false
   const outcome = new Promise<Socket | ConnectionError>(resolve => {
     socket.once('connect', () => {
       reached = true
+      socket.setKeepAlive(true, KEEP_ALIVE_MS)
       if (!tls) resolve(socket)
     })
     socket.once('secureConnect', () => resolve(socket))

@@ -2,10 +2,12 @@
  * One accepted connection: reads requests, has them handled in order, answers in order; the listener makes one per
  * socket.
  */
+
 import type { Socket } from 'node:net'
 import type { ByteBudget, ReleaseBytes } from '../core/byte-budget.ts'
 import { type Clock, sleep, type Timer } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
+import { KEEP_ALIVE_MS } from '../core/idle-flows.ts'
 import type { Logger } from '../core/logger.ts'
 import { ConnectionPause } from './connection-pause.ts'
 import { FrameAssembler, FrameError } from './frame-assembler.ts'
@@ -48,8 +50,6 @@ const UNCOUNTED_BYTES_MAX = INPUT_BYTES_MAX
 const UNPROVEN_RESPONSE_BYTES_MAX = 1024 * 1024
 /** More than the buffers of both kernels hold: who has taken so much has read. */
 const PROVEN_BYTES = 16 * 1024 * 1024
-/** Time after which the system asks a silent client's machine whether it is still there. */
-const KEEP_ALIVE_MS = 60_000
 
 /**
  * The connection handles one request after the other; only where a handler says so does the next one begin before the

@@ -1,5 +1,6 @@
 /** Files that hold what restores cut off. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -21,4 +22,16 @@ test('a tail is there as a whole or not at all, under the name that Kafka gives 
     equal(await readFile(path, 'utf8'), text)
   }
   deepEqual(await readdir(dirname(path)), ['00000000000000000017.log'])
+})
+
+test('an export fails if the disk takes only a part of its last batches', async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'tails-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const script = `
+    const { tailExports } = await import(process.argv[1])
+    const file = await tailExports(process.argv[2]).create({ topic: 'a', partition: 0, baseOffset: 0, timeMs: 0 })
+    await file.append(Buffer.alloc(100_000))
+    await file.close()`
+  const node = [process.execPath, '--input-type=module', '-e', script, import.meta.resolve('./tail-exports.ts'), folder]
+  match(spawnSync('sh', ['-c', 'ulimit -f 8 && exec "$@"', 'sh', ...node], { encoding: 'utf8' }).stderr, /EFBIG/)
 })

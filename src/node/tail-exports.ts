@@ -22,7 +22,8 @@ async function createFile(path: string): Promise<TailExport> {
   const unfinished = `${path}.part`
   const file = await open(unfinished, 'w')
   return {
-    append: async batches => void (await file.write(batches)),
+    // Unlike `write`, this fails if the disk takes only a part.
+    append: batches => file.appendFile(batches),
     close: async () => {
       await file.sync()
       await file.close()

@@ -5,8 +5,8 @@ import { shellWord } from '../core/shell-words.ts'
 import { compareAccess, type UsedResource, unknownAccess } from '../link/comparison/compare-access.ts'
 import { compareUnmoved } from '../link/comparison/compare-unmoved.ts'
 import { type AccessFacts, type AclBinding, unread } from '../link/ports/index.ts'
+import { withoutWriteBlocks } from '../link/ports/write-block-acls.ts'
 import { aclsInScope, linkOnlyPrincipals } from '../link/tasks/acls/acl-scope.ts'
-import { withoutWriteBlocks } from '../link/tasks/acls/write-block-acls.ts'
 import { adminFileOf } from './files/grant-script.ts'
 import type { Plan } from './plan.ts'
 import { type ClusterScan, knownAcls } from './scan/cluster-scan.ts'
@@ -26,6 +26,7 @@ const STANDALONE: AccessFacts = {
 }
 
 const UNKNOWN_GROUPS = 'The groups that read the selection are unknown, and so is their access.'
+const UNKNOWN_WRITERS = 'Some transactional ids that write to the selection are unknown, and so is their access.'
 
 export function accessFindings(plan: Facts): Finding[] {
   const { source, destination } = plan
@@ -47,7 +48,10 @@ export function accessFindings(plan: Facts): Finding[] {
     aclsCommand: `kafka-acls --bootstrap-server ${address} --command-config "$${adminFileOf('destination')}"`,
   } as const
   const unmoved = compareUnmoved(comparison).filter(({ subject }) => !comparison.source.ownPrincipals.includes(subject))
-  const unknown = source.readingGroups ? [] : [unknownAccess('WARNING', 'unknown', UNKNOWN_GROUPS)]
+  const unknown = [
+    ...(source.readingGroups ? [] : [unknownAccess('WARNING', 'unknown', UNKNOWN_GROUPS)]),
+    ...(source.hidesTransactionalIds ? [unknownAccess('INFO', 'unknown', UNKNOWN_WRITERS)] : []),
+  ]
   return [...compareAccess(comparison).map(one => ({ ...one, subject: 'ACLs' })), ...unknown, ...byMessage(unmoved)]
 }
 
@@ -61,6 +65,7 @@ function factsOf(
   const known = { scramUsers, quotas, usesIam, ownPrincipals }
   if (scan.acls === 'no authorizer') return { ...known, rules: { kind: 'no-authorizer' } }
   if (scan.acls) return { ...known, rules: { kind: 'acls', acls, allowsIfNoAcl } }
+  if (scan.lacksDescribeAcls) return { ...known, rules: unread('it does not support DescribeAcls') }
   return { ...known, rules: unread(scan.deniesAcls ? 'that needs Describe on the cluster' : 'the request failed') }
 }
 

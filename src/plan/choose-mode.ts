@@ -1,8 +1,8 @@
 /** Chooses the mode that fits the purpose and touches the destination least. */
 import { durationText } from '../core/duration-text.ts'
-import { itemsOf } from '../core/properties.ts'
+import type { Fill } from './estimates.ts'
 import type { Mode, PlanRequest } from './plan-request.ts'
-import type { ClusterScan } from './scan/cluster-scan.ts'
+import { type ClusterScan, hasHadNodes } from './scan/cluster-scan.ts'
 import { mayHaveGaps, type SourceScan } from './scan/source-scan.ts'
 
 export interface ModeChoice {
@@ -14,30 +14,20 @@ export interface ModeChoice {
 const METADATA_VERSION_MIN = 21
 /** Longer fills keep the destination's brokers busy for no record. */
 const FILL_MS_MAX = 600_000
+/** About 8 MB for each replica. Fewer markers are no reason to add a broker. */
+const MARKERS_MAX = 100_000
 
-/** Completes "No node can join the destination, because …". Undefined if nothing that was read prevents it. */
-export function joiningBlocker({ manager, brokerConfig, metadataVersion = 0 }: ClusterScan): string | undefined {
+/** Completes "No node can join the destination, because …". Undefined if the plan can draft a node's file. */
+export function joiningBlocker({ manager, brokerConfig, metadataVersion }: ClusterScan): string | undefined {
   if (manager !== undefined) return `${manager} manages its brokers`
-  if (metadataVersion < METADATA_VERSION_MIN) return 'it is not a KRaft cluster of Kafka 3.9 or newer'
+  if (metadataVersion === undefined) return 'it does not report the metadata.version of a KRaft cluster'
+  if (metadataVersion < METADATA_VERSION_MIN)
+    return `its metadata.version has the level ${metadataVersion}, and that of Kafka 3.9 is ${METADATA_VERSION_MIN}`
   if (!brokerConfig)
     return (
-      "its brokers' settings are unknown without DESCRIBE_CONFIGS on the cluster. " +
+      "its brokers' settings could not be read, which needs DESCRIBE_CONFIGS on the cluster. " +
       "For joined mode, plan with an administrator's file in --destination-command-config"
     )
-  const value = (name: string): string => brokerConfig.get(name)?.value ?? ''
-  const protocols = new Map(
-    itemsOf(value('listener.security.protocol.map').toUpperCase()).map(item => [item.split(':')[0], item]),
-  )
-  const peers = [
-    [
-      value('inter.broker.listener.name') || value('security.inter.broker.protocol'),
-      'sasl.mechanism.inter.broker.protocol',
-    ],
-    [itemsOf(value('controller.listener.names'))[0] ?? '', 'sasl.mechanism.controller.protocol'],
-  ] as const
-  for (const [listener, key] of peers)
-    if (protocols.get(listener.toUpperCase())?.includes(':SASL') && !/^(PLAIN|SCRAM-.*)$/.test(value(key)))
-      return `its brokers authenticate with ${value(key)}`
   const [plugin] =
     [...brokerConfig].find(
       ([name, config]) =>
@@ -51,14 +41,29 @@ export function joiningBlocker({ manager, brokerConfig, metadataVersion = 0 }: C
   return plugin === undefined ? undefined : `a node cannot load the class in ${plugin}`
 }
 
-/** `fillMs` is the time that client mode would take to reach the start offsets. */
+interface ModeFacts {
+  readonly source: Pick<SourceScan, 'selected'>
+  readonly destination: ClusterScan | undefined
+  /** What client mode would add to the topics that the source shows. */
+  readonly fill: Pick<Fill, 'startMs' | 'gapOffsets'>
+}
+
+/** The mode of the earlier plan's nodes. A node of the other mode would not find their links and mirrors. */
+export function modeInUse(
+  { mode, replacesPlan, granted }: Pick<PlanRequest, 'mode' | 'replacesPlan' | 'granted'>,
+  destination: ClusterScan | undefined,
+): Mode | undefined {
+  if (mode !== undefined || granted || !replacesPlan || !destination) return undefined
+  const used = (['joined', 'client'] as const).filter(each => hasHadNodes(destination, each))
+  if (used.length > 1)
+    throw new Error('the destination has had nodes in joined mode and in client mode. Choose one with --mode')
+  return used[0]
+}
+
+/** The preferred mode, before its files are checked. */
 export function chooseMode(
   { purpose, mode }: Pick<PlanRequest, 'purpose' | 'mode'>,
-  {
-    source,
-    destination,
-    fillMs,
-  }: { source: Pick<SourceScan, 'selected'>; destination: ClusterScan | undefined; fillMs: number },
+  { source, destination, fill }: ModeFacts,
 ): ModeChoice {
   if (!destination)
     return { mode: 'standalone', reason: 'No destination was given, so a node is the destination, with one replica.' }
@@ -74,11 +79,45 @@ export function chooseMode(
   if (purpose === 'disaster-recovery')
     return joined('It keeps every batch, and an open transaction at the source does not hold a mirror back.')
   const withGaps = source.selected.filter(mayHaveGaps).length
-  if (withGaps > 0)
-    return joined(`Client mode would add markers to the compacted and transactional topics (${withGaps}).`)
-  if (fillMs > FILL_MS_MAX) return joined(`Client mode would take ${durationText(fillMs)} to reach the start offsets.`)
+  if (withGaps > 0 && (fill.gapOffsets ?? Infinity) > MARKERS_MAX)
+    return joined(
+      `Client mode would add ${fill.gapOffsets === undefined ? 'an unknown number of' : `about ${fill.gapOffsets}`} ` +
+        `markers to the compacted and transactional topics (${withGaps}).`,
+    )
+  if (fill.startMs > FILL_MS_MAX)
+    return joined(`Client mode would take ${durationText(fill.startMs)} to reach the start offsets.`)
   return {
     mode: 'client',
-    reason: 'No topic is known to be compacted or transactional, so the destination needs no further broker.',
+    reason: 'No topic is known to need many fillers, so the destination needs no further broker.',
   }
+}
+
+interface Attempt {
+  readonly choice: ModeChoice
+  readonly check: { readonly problems: readonly string[] }
+}
+
+/**
+ * Falls back to the other mode if the files of the preferred one fail their checks. If neither works, the result has
+ * the problems of both. A mode for which `grants.sh` has run stays as long as it works.
+ */
+export async function workingMode<Tried extends Attempt>(
+  { mode, granted }: Pick<PlanRequest, 'mode' | 'granted'>,
+  { preferred, destination }: { readonly preferred: ModeChoice; readonly destination: ClusterScan | undefined },
+  attempt: (choice: ModeChoice) => Promise<Tried>,
+): Promise<Tried> {
+  const first = await attempt(preferred)
+  const other = preferred.mode === 'client' ? 'joined' : 'client'
+  if (mode !== undefined || !destination || (other === 'joined' && joiningBlocker(destination) !== undefined))
+    return first
+  const { problems } = first.check
+  if (problems.length === 0 && granted?.mode !== other) return first
+  const reason =
+    problems.length > 0
+      ? problems.join(' ')
+      : `The first plan chose it, and its grants are for it. With what the source shows now, --mode ${preferred.mode} would fit better.`
+  const second = await attempt({ mode: other, reason })
+  if (second.check.problems.length === 0) return second
+  if (problems.length === 0) return first
+  return { ...first, check: { ...first.check, problems: [...problems, ...second.check.problems] } }
 }

@@ -10,7 +10,7 @@ type Properties = ReadonlyMap<string, string>
 
 export const PATH_PROPERTY = /\.(location|keytab|file)$/
 
-const hasReference = (text: string): boolean => text.search(REFERENCE) >= 0
+export const hasReference = (text: string): boolean => text.search(REFERENCE) >= 0
 
 /**
  * `given` is the file as written. `used` is what `readCommandConfig` makes of it, in which a secret is either as

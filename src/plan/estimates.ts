@@ -1,9 +1,10 @@
 /** Estimates the first copy and the nodes' resources. An estimate whose input is unknown is undefined. */
 import { type FillAbilities, gapFill, startFill } from '../destination/client/preview/mirror-preview.ts'
 import { clientModeProperties } from '../node/client/client-mode-properties.ts'
+import { workingNodes } from './node-count.ts'
 import type { Mode } from './plan-request.ts'
 import { mayHaveGaps, offsetsIn, type SourceScan } from './scan/source-scan.ts'
-import { total } from './scan/topic-inventory.ts'
+import { total, wholeBytes } from './scan/topic-inventory.ts'
 
 export interface Fill {
   /** The offsets below the log start offsets. Their fillers are deleted. */
@@ -35,8 +36,6 @@ export interface Estimates {
 const GIB = 2 ** 30
 const BACKFILL_CONNECTIONS = 32
 const SEND_BUFFER_BYTES = 102_400
-/** Well below what the benchmarks reach on one core. */
-const NODE_BYTES_PER_SECOND = 100e6
 
 export function fillOf({ selected, samples }: Pick<SourceScan, 'selected' | 'samples'>, brokers: number): Fill {
   const abilities: FillAbilities = {
@@ -76,12 +75,14 @@ export function estimate(
   { selected, line }: Pick<SourceScan, 'selected' | 'line'>,
   { mode, fill, lineBytesPerSecond }: { mode: Mode; fill: Fill; lineBytesPerSecond: number },
 ): Estimates {
-  const bytes = total(selected.map(topic => (topic.isTiered ? undefined : topic.bytes)))
+  const bytes = total(selected.map(wholeBytes))
   const writeBytesPerSecond = total(selected.map(topic => topic.bytesPerSecond))
   const { roundTripMs = 0, sendBufferBytes = SEND_BUFFER_BYTES } = line ?? {}
   const bufferLimit = sendBufferBytes > 0 ? (BACKFILL_CONNECTIONS * sendBufferBytes * 1000) / roundTripMs : Infinity
   const copyBytesPerSecond = Math.min(lineBytesPerSecond, bufferLimit)
   const spare = copyBytesPerSecond - (writeBytesPerSecond ?? 0)
+  const isKnown = bytes !== undefined && writeBytesPerSecond !== undefined
+  const lineMs = !isKnown ? undefined : spare > 0 ? (bytes / spare) * 1000 : Infinity
   const fillMs = mode === 'client' ? fill.ms : 0
   const busyPartitions = total(selected.map(topic => topic.busyPartitions)) ?? 0
   const tailBytes =
@@ -94,9 +95,9 @@ export function estimate(
     writeBytesPerSecond,
     copyBytesPerSecond,
     isLimitedByBuffer: bufferLimit < lineBytesPerSecond,
-    copyMs: total([bytes === undefined ? undefined : spare > 0 ? (bytes / spare) * 1000 : Infinity, fillMs]),
+    copyMs: total([lineMs, fillMs]),
     fill: mode === 'client' ? fill : undefined,
-    nodes: mode === 'standalone' ? 1 : 1 + Math.max(1, Math.ceil((writeBytesPerSecond ?? 0) / NODE_BYTES_PER_SECOND)),
+    nodes: mode === 'standalone' ? 1 : 1 + workingNodes(selected),
     memoryBytes: selected.length < 1000 ? GIB : 2 * GIB,
     localBytes,
     diskBytes: { client: 0, joined: 2 * localBytes, standalone: bytes }[mode],

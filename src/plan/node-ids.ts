@@ -22,8 +22,10 @@ export function chooseNodeIds(
   joined: readonly EarlierNode[],
   used: readonly number[],
 ): NodeIds {
-  // An operator may have changed the ids to low ones, among those of the Kafka brokers.
-  const idBlock = joined.map(({ id }) => blockOf(id)).find(block => block > 0) ?? freeIdBlock(used)
+  // An operator may have moved the ids among those of the Kafka brokers. The chart's pods would then take the ids of
+  // brokers, and `uninstall.sh` would name those as nodes.
+  const planned = joined.find(({ id, firstPodId = blockOf(id) }) => blockOf(id) > 0 && blockOf(id) === firstPodId)
+  const idBlock = planned ? blockOf(planned.id) : freeIdBlock(used)
   const left = joined.filter(({ address }) => !addresses.includes(address)).map(({ id }) => id)
   const taken = new Set([...used, ...joined.map(({ id }) => id)])
   let last = idBlock

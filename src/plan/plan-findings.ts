@@ -4,13 +4,15 @@ import { CONTROL_BATCH_READERS } from '../core/control-batch-readers.ts'
 import { type Finding, type FindingStatus, finding, worstFirst } from '../core/findings.ts'
 import { listed } from '../core/listed.ts'
 import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
-import { withoutWriteBlocks } from '../link/tasks/acls/write-block-acls.ts'
+import { withoutWriteBlocks } from '../link/ports/write-block-acls.ts'
 import { accessFindings } from './access-findings.ts'
-import type { Plan } from './plan.ts'
+import { ineffectiveGrants, SIDES, sidesToGrant } from './files/grant-script.ts'
+import type { CheckedPlan } from './plan.ts'
+import { hasHadNodes } from './scan/cluster-scan.ts'
 import { mayHaveGaps } from './scan/source-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
 
-type Facts = Omit<Plan, 'findings'>
+type Facts = CheckedPlan
 
 /** No finding if the list is empty. */
 const about = (
@@ -30,6 +32,8 @@ export function planFindings(plan: Facts): Finding[] {
   const ofPreflight = plan.source.preflight.filter(({ status }) => status === 'WARNING')
   return [
     ...ofPreflight.map(each => ({ ...each, subject: 'source' })),
+    ...ofFiles(plan),
+    ...ofPrincipals(plan),
     ...unknowns(plan),
     ...ofTopics(plan),
     ...ofDestination(plan),
@@ -37,6 +41,52 @@ export function planFindings(plan: Facts): Finding[] {
     ...ofAccess(plan),
     ...accessFindings(plan),
   ].sort(worstFirst)
+}
+
+function ofFiles({ check, request, destination }: Facts): Finding[] {
+  const remedy =
+    request.mode === undefined
+      ? 'A standalone node (--mode standalone) needs nothing of the destination.'
+      : 'Without --mode, the plan also tries the other mode.'
+  return [
+    ...check.problems.map((problem, index) =>
+      finding('FAILED', 'check', problem, destination && index === check.problems.length - 1 ? remedy : undefined),
+    ),
+    ...check.findings,
+    ...about(
+      'WARNING',
+      'chart',
+      check.chartProblems,
+      list => `The plan has no values.yaml, because the Helm chart would refuse it: ${list}.`,
+    ),
+  ]
+}
+
+function ofPrincipals(plan: Facts): Finding[] {
+  return SIDES.flatMap(side => {
+    const scan = plan[side]
+    if (!scan) return []
+    const option = `--${side}-principal User:NAME`
+    const names = ineffectiveGrants(plan, side).map(({ resource, name }) => `${resource} ${name}`)
+    const needsFence = side === 'destination' && plan.choice.mode === 'client' && scan.acls !== 'no authorizer'
+    return [
+      ...about(
+        'FAILED',
+        'principal',
+        names,
+        list =>
+          `The grants to ${scan.principal} at the ${side} had no effect on ${list}. Either a DENY overrides them, or the ` +
+          `brokers know the client under another name, which their authorizer log shows. In that case, pass ${option}.`,
+      ),
+      ...when(
+        scan.principal === undefined && !scan.usesIam && (needsFence || sidesToGrant(plan).includes(side)),
+        'WARNING',
+        'principal',
+        `The credentials do not reveal the client's principal at the ${side}. Plan again with ${option}.` +
+          (scan.manager === 'Confluent Cloud' ? ' NAME is the id of the account that owns the API key.' : ''),
+      ),
+    ]
+  })
 }
 
 function unknowns(plan: Facts): Finding[] {
@@ -49,18 +99,26 @@ function unknowns(plan: Facts): Finding[] {
         grants.source.some(({ resource, operations }) => resource === 'GROUP' && operations.includes('DESCRIBE')),
       'WARNING',
       'unknown',
-      'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and plan again, as step 1 of the runbook does.',
+      grants.source.length > 0
+        ? 'The source hides what the principal may not describe. For a complete inventory, grant the missing permissions and plan again, as step 1 of the runbook does.'
+        : "The source's ACLs could not be read, so the source may hide topics from the principal.",
     ),
     ...unknown('The source did not report the size of', ({ bytes }) => bytes === undefined),
-    ...unknown('Tiered storage hides the size of', ({ isTiered }) => isTiered),
+    ...unknown('Tiered storage hides the size of', ({ isTiered }) => isTiered === true),
     ...unknown('The source did not report the offsets of', ({ endOffsets }) => endOffsets === undefined),
     ...unknown('The source did not report the configs of', ({ isCompacted }) => isCompacted === undefined),
     ...unknown('It is unknown whether transactions write to', ({ isTransactional }) => isTransactional === undefined),
+    ...about(
+      'INFO',
+      'unknown',
+      plan.choice.mode === 'client' ? topicsWhere(plan, topic => topic.mayHideTransactions) : [],
+      list => `Kafka forgets idle producers, so ${list} may have old transactions, which would need markers.`,
+    ),
     ...when(
       !source.groups,
       'WARNING',
       'unknown',
-      "The source's groups could not be listed in full. Start all its brokers.",
+      `The source's groups could not be listed in full: ${source.groupsProblem}.`,
     ),
   ]
 }
@@ -92,14 +150,16 @@ function ofTopics(plan: Facts): Finding[] {
       estimates.isLimitedByBuffer,
       'INFO',
       'line',
-      "The source's socket.send.buffer.bytes limits the copy at this latency. Set it to -1.",
+      source.line?.sendBufferBytes === undefined
+        ? "The source's socket.send.buffer.bytes is unknown. Kafka's default limits the copy at this latency, and -1 does not."
+        : "The source's socket.send.buffer.bytes limits the copy at this latency. Set it to -1.",
     ),
     ...about('INFO', 'topics', source.leftOut, list => `The link does not mirror ${list} automatically.`),
     ...when(
       source.leftOut.includes('_schemas'),
       'WARNING',
       'schemas',
-      'The source has a schema registry. Add schema sync to links.yaml (docs/schemas.md).',
+      'The topic _schemas suggests that the source has a schema registry. Add schema sync to links.yaml (docs/schemas.md).',
     ),
     ...about('INFO', 'configs', unsynced.sort(), list => `Source topics set configs that are not synced: ${list}.`),
     ...about(
@@ -114,24 +174,34 @@ function ofTopics(plan: Facts): Finding[] {
 function ofDestination(plan: Facts): Finding[] {
   const { destination, choice, request, nodes, estimates } = plan
   const existing = new Set(destination?.topics.map(({ name }) => name))
+  const hadNodes = destination && (hasHadNodes(destination, 'joined') || hasHadNodes(destination, 'client'))
   return [
     ...about(
-      'FAILED',
+      hadNodes && request.replacesPlan ? 'WARNING' : 'FAILED',
       'topics',
       topicsWhere(plan, ({ name }) => existing.has(name)),
-      list => `The destination already has ${list}. Delete such a topic there, or leave it out with --exclude-topics.`,
+      list =>
+        hadNodes
+          ? `The destination already has ${list}, which may be mirrors. Leave out those that lockstep mirror list does not show, with --exclude-topics.`
+          : `The destination already has ${list}. Delete such a topic there, or leave it out with --exclude-topics.`,
     ),
     ...when(
-      existing.has('__lockstep_state') || existing.has('__lockstep_client_state'),
+      hadNodes,
       'WARNING',
       'nodes',
       'The destination has had Lockstep nodes. Apply links.yaml to them, or replace secret.key with their key. Keep their node ids. A plan knows them only if it replaces the plan that they came from.',
     ),
     ...when(
-      request.purpose === 'disaster-recovery' && nodes.length < estimates.nodes,
+      nodes.length < estimates.nodes - 1,
       'WARNING',
       'nodes',
-      `Mirroring stops while a single node is down. Name ${estimates.nodes} hosts with --node.`,
+      `The write rate needs about ${estimates.nodes - 1} nodes. Name that many with --node.`,
+    ),
+    ...when(
+      request.purpose === 'disaster-recovery' && new Set(nodes.map(({ host }) => host)).size < estimates.nodes,
+      'WARNING',
+      'nodes',
+      `Mirroring stops or falls behind while one host is down. Name ${estimates.nodes} hosts with --node.`,
     ),
     ...when(
       choice.mode === 'client' && destination?.manager,
@@ -144,6 +214,12 @@ function ofDestination(plan: Facts): Finding[] {
       'WARNING',
       'destination',
       'The destination has no authorizer, so keep producers away from the mirrors yourself. A write fails a mirror.',
+    ),
+    ...when(
+      choice.mode === 'client' && destination?.lacksAclChanges && destination.acls !== 'no authorizer',
+      'WARNING',
+      'destination',
+      'The nodes cannot create ACLs at the destination, so keep producers away from the mirrors yourself. A write fails a mirror.',
     ),
     ...when(
       choice.mode === 'client' && destination?.usesIam,
@@ -168,7 +244,8 @@ function ofApplications(plan: Facts): Finding[] {
       'WARNING',
       'MirrorMaker',
       mirrorMaker,
-      list => `MirrorMaker owns ${list}. Exclude them, unless it moves too (docs/mirror-maker.md).`,
+      list =>
+        `By their names, ${list} belong to MirrorMaker. Exclude them, unless it moves too (docs/mirror-maker.md).`,
     ),
     ...about(
       'INFO',
@@ -191,7 +268,7 @@ function ofAccess({ source, destination, syncsAcls }: Facts): Finding[] {
       acls.length > 0 && !syncsAcls,
       'WARNING',
       'ACLs',
-      "The source's ACLs are not synced, because the destination has no authorizer that Lockstep can use.",
+      `The source's ACLs are not synced, because ${source.usesIam ? 'the link uses IAM' : 'Lockstep cannot create ACLs at the destination'}.`,
     ),
     ...when(
       syncsAcls && mayHaveWideAcls && mayBeOpen,

@@ -12,6 +12,8 @@ export interface ClusterAccess {
   readonly security: ReadonlyMap<string, string>
   /** The absolute path of the client file. */
   readonly file: string | undefined
+  /** The client's principal, if the operator has stated it. */
+  readonly principal: string | undefined
 }
 
 export interface NodeAddress {
@@ -24,12 +26,20 @@ export interface EarlierNode {
   readonly id: number
   /** Of its first Kafka listener. */
   readonly address: string
+  /** The id of the first pod in the same plan's `values.yaml`, if that has one. */
+  readonly firstPodId: number | undefined
 }
 
 export interface PlanRequest {
   readonly purpose: (typeof purposes)[number]
   /** The shell command that replaces this plan. */
   readonly again: string
+  /** As the operator has typed it. */
+  readonly directory: string
+  /** Present if the earlier plan's `grants.sh` has just run, with that plan's mode and the text of the script. */
+  readonly granted: { readonly mode: Mode; readonly script: string } | undefined
+  /** The directory has the files of an earlier plan. */
+  readonly replacesPlan: boolean
   readonly link: string
   readonly source: ClusterAccess
   /** Undefined if a standalone node is to be the destination. */
@@ -37,8 +47,10 @@ export interface PlanRequest {
   readonly mode: Mode | undefined
   /** The link properties that select topics and groups. */
   readonly selection: ReadonlyMap<string, string>
-  /** Empty for one node on this machine. */
+  /** Empty for nodes on this machine. */
   readonly nodes: readonly NodeAddress[]
+  /** Those of the way back. Empty for one node on this machine. */
+  readonly sourceNodes: readonly NodeAddress[]
   /** The nodes of the plan that this one replaces. */
   readonly earlierNodes: readonly EarlierNode[]
   /** The source's `allow.everyone.if.no.acl.found`, if the operator has stated it. */

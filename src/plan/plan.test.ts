@@ -4,7 +4,7 @@ import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { grantOptions } from '../core/grant-options.ts'
 import { applicationsOf } from './applications.ts'
-import { chooseMode } from './choose-mode.ts'
+import { chooseMode, modeInUse, workingMode } from './choose-mode.ts'
 import { dependenciesOf, referencedSecurity } from './client-references.ts'
 import { estimate } from './estimates.ts'
 import { earlierNodes } from './files/earlier-files.ts'
@@ -32,40 +32,38 @@ const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
 })
 
 function cluster(configs: Record<string, string> = {}, more: Partial<ClusterScan> = {}): ClusterScan {
-  const brokerConfig = new Map(Object.entries(configs).map(([name, value]) => [name, { value, isSet: true }]))
+  const brokerConfig = new Map(
+    Object.entries(configs).map(([name, value]) => [name, { value, isSet: true, isInFile: true }]),
+  )
   return { brokerConfig, metadataVersion: 25, manager: undefined, ...more } as ClusterScan
 }
 
 const MIGRATION = { purpose: 'migration', mode: undefined } as const
 const RECOVERY = { purpose: 'disaster-recovery', mode: undefined } as const
-const facts = (destination: ClusterScan, selected = [topic()], fillMs = 0) => ({
+const facts = (destination: ClusterScan, selected = [topic()], fill = {}) => ({
   source: { selected },
   destination,
-  fillMs,
+  fill: { startMs: 0, gapOffsets: 0, ...fill },
 })
 
-test('a migration joins the destination only if client mode would add markers or take long', () => {
+test('a migration joins the destination only if client mode would add many markers or take long', () => {
   const modes = [
     facts(cluster()),
-    facts(cluster(), [topic({ isCompacted: true })]),
-    facts(cluster(), [topic({ isTransactional: true })]),
-    facts(cluster(), [topic()], 601_000),
+    facts(cluster(), [topic({ isTransactional: true })], { gapOffsets: 5 }),
+    facts(cluster(), [topic({ isCompacted: true })], { gapOffsets: 100_001 }),
+    facts(cluster(), [topic({ isTransactional: true })], { gapOffsets: undefined }),
+    facts(cluster(), [topic()], { startMs: 601_000 }),
   ].map(each => chooseMode(MIGRATION, each).mode)
-  deepStrictEqual(modes, ['client', 'joined', 'joined', 'joined'])
+  deepStrictEqual(modes, ['client', 'client', 'joined', 'joined', 'joined'])
   strictEqual(chooseMode(RECOVERY, facts(cluster())).mode, 'joined')
 })
 
 test('a destination that no node can join gets client mode, with the reason', () => {
-  const kerberos = {
-    'inter.broker.listener.name': 'INTERNAL',
-    'listener.security.protocol.map': 'INTERNAL:SASL_SSL',
-    'sasl.mechanism.inter.broker.protocol': 'GSSAPI',
-  }
   for (const [destination, reason] of [
     [cluster({}, { manager: 'Amazon MSK' }), /Amazon MSK manages its brokers/],
-    [cluster({}, { metadataVersion: undefined }), /not a KRaft cluster/],
-    [cluster({}, { brokerConfig: undefined }), /unknown without DESCRIBE_CONFIGS/],
-    [cluster(kerberos), /authenticate with GSSAPI/],
+    [cluster({}, { metadataVersion: undefined }), /does not report the metadata\.version/],
+    [cluster({}, { metadataVersion: 20 }), /has the level 20/],
+    [cluster({}, { brokerConfig: undefined }), /could not be read, which needs DESCRIBE_CONFIGS/],
     [cluster({ 'authorizer.class.name': 'com.example.Ranger' }), /class in authorizer\.class\.name/],
   ] as const) {
     const choice = chooseMode(RECOVERY, facts(destination))
@@ -75,15 +73,46 @@ test('a destination that no node can join gets client mode, with the reason', ()
   }
 })
 
+test('a mode whose files fail gives way to the other, and a mode with grants stays while it works', async () => {
+  const outcome = async (failing: readonly string[], request: object = {}) => {
+    const { choice, check } = await workingMode(
+      { mode: undefined, granted: undefined, ...request },
+      { preferred: { mode: 'joined', reason: 'preferred' }, destination: cluster() },
+      async tried => ({ choice: tried, check: { problems: failing.filter(mode => mode === tried.mode) } }),
+    )
+    return `${choice.mode}: ${choice.reason.slice(0, 14)} [${check.problems}]`
+  }
+  const granted = { granted: { mode: 'client', script: '' } }
+  strictEqual(await outcome([]), 'joined: preferred []')
+  strictEqual(await outcome(['joined']), 'client: joined []')
+  strictEqual(await outcome(['joined', 'client']), 'joined: preferred [joined,client]')
+  strictEqual(await outcome(['joined'], { mode: 'joined' }), 'joined: preferred [joined]')
+  strictEqual(await outcome([], granted), 'client: The first plan []')
+  strictEqual(await outcome(['client'], granted), 'joined: preferred []')
+})
+
+test('a plan that replaces another keeps the mode in which its nodes have run', () => {
+  const modeWith = (names: readonly string[], request: object = {}) => {
+    const destination = { topics: names.map(name => ({ name })) } as unknown as ClusterScan
+    return modeInUse({ mode: undefined, replacesPlan: true, granted: undefined, ...request }, destination)
+  }
+  const [joined, client] = ['__lockstep_state', '__lockstep_client_state']
+  deepStrictEqual([modeWith([joined]), modeWith([client]), modeWith(['orders'])], ['joined', 'client', undefined])
+  strictEqual(modeWith([joined], { replacesPlan: false }), undefined)
+  strictEqual(modeWith([joined, client], { mode: 'client' }), undefined)
+  throws(() => modeWith([joined, client]), /Choose one with --mode/)
+})
+
 test('the nodes get ids above those of stopped brokers and of controllers', async () => {
   const blockWith = async (response: object, replicaNodes = [1]): Promise<number> => {
-    const pool = { sendToAny: async () => ({ response: { brokers: [], topics: [], ...response } }) }
+    const send = async () => ({ response: { brokers: [], topics: [], ...response } })
+    const pool = { sendToAny: (use: (to: object) => unknown) => use({ send, versionFor: () => 2 }) }
     const seen = {
       access: { cluster: { kafka: { pool } } },
       brokers: [{ id: 1 }],
       topics: [{ partitions: [{ replicaNodes }] }],
     }
-    return freeIdBlock(await usedIds(cluster({}, seen as unknown as ClusterScan)))
+    return freeIdBlock((await usedIds(cluster({}, seen as unknown as ClusterScan))).ids)
   }
   strictEqual(await blockWith({}), 1000)
   strictEqual(await blockWith({}, [1, 1001]), 2000)
@@ -119,8 +148,10 @@ test('an estimate subtracts the write rate, and is unknown if a size is', () => 
       copyMs(topic({ bytesPerSecond: 100e6 })),
       copyMs(topic(), topic({ bytes: undefined })),
       copyMs(topic({ isTiered: true })),
+      copyMs(topic({ isTiered: undefined })),
+      copyMs(topic({ bytesPerSecond: undefined })),
     ],
-    [20_000, Infinity, undefined, undefined],
+    [20_000, Infinity, undefined, undefined, undefined, undefined],
   )
 })
 
@@ -162,4 +193,16 @@ test('the topics of applications are recognized by their names', () => {
     connectOffsets: ['connect-offsets'],
     mirrorMaker: ['mm2-offsets.east.internal'],
   })
+})
+
+test("the chart and uninstall.sh do not take the ids of Kafka brokers, among which an operator has put the nodes'", () => {
+  const idsOf = (id: number, nodeIdPrefix: number) => {
+    const files = new Map([
+      ['node-1.properties', `node.id=${id}\nlisteners=A://a:1\n`],
+      ['values.yaml', `joined:\n  nodeIdPrefix: ${nodeIdPrefix}\n`],
+    ])
+    return chooseNodeIds(['a:1', 'b:1'], earlierNodes({ ofPlan: files, foreign: [] }), [1000, 1001, id])
+  }
+  deepStrictEqual(idsOf(1010, 200), { idBlock: 2000, nodeIds: [1010, 2001] })
+  deepStrictEqual(idsOf(2001, 200), { idBlock: 2000, nodeIds: [2001, 2002] })
 })

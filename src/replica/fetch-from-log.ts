@@ -1,7 +1,7 @@
 /** Reads the partitions of one Fetch request, and waits up to `maxWaitMs` for data. */
 import type { Clock } from '../core/clock.ts'
 import { ErrorCode } from '../protocol/errors.ts'
-import { boundOf, type FetchQuery, type PartitionSource } from './fetch-query.ts'
+import { boundOf, type FetchQuery, ofFollower, type PartitionSource } from './fetch-query.ts'
 import { awaitNews } from './fetch-wait.ts'
 import { type FetchedPartition, isReplay, type PartitionRead, readPartition, refusedFetch } from './read-partition.ts'
 import { TURN_BYTES_MAX } from './tail/replay-turns.ts'
@@ -102,11 +102,17 @@ function isAsItWas({ snapshot, result }: PartitionRead, query: FetchQuery): bool
 }
 
 function isComplete(reads: readonly PartitionRead[], query: FetchQuery): boolean {
-  if (reads.length === 0) return true
-  if (reads.some(read => read.result.errorCode !== 0 || read.result.divergingEpoch !== undefined)) return true
+  if (reads.length === 0) return query.onWake === undefined
+  if (reads.some(({ result }) => endsWait(result, query))) return true
   if (reads.some(read => hasUnsentOffsets(read, query))) return true
   return bytesOf(reads) >= Math.min(query.minBytes, query.bytesMax)
 }
+
+/** Consumers retry REPLICA_NOT_AVAILABLE without a backoff, and it lasts while no Kafka broker has the older records. */
+const endsWait = ({ errorCode, divergingEpoch }: FetchedPartition, query: FetchQuery): boolean =>
+  errorCode === ErrorCode.REPLICA_NOT_AVAILABLE
+    ? ofFollower(query)
+    : errorCode !== ErrorCode.NONE || divergingEpoch !== undefined
 
 /**
  * A follower learns the high watermark and log start offset only from responses. Its own fetch may have moved the

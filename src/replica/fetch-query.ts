@@ -35,6 +35,8 @@ export interface FetchQuery {
   readonly memory?: ResponseMemory
   /** Ends the wait when the client disconnects. */
   readonly signal: AbortSignal
+  /** Set if the session has more partitions than `targets`. It ends the wait when one of those changes. */
+  readonly onWake?: ((listener: () => void) => () => void) | undefined
 }
 
 /** Implemented by ReplicaSet. */

@@ -30,6 +30,8 @@ export function awaitNews(
     const leave = () => finish('respond')
     query.signal.addEventListener('abort', leave, { once: true })
     stops.push(() => query.signal.removeEventListener('abort', leave))
+    if (query.onWake) stops.push(query.onWake(leave))
+    if (finished) return finishLate(stops)
     for (const snapshot of snapshots) {
       let counted = 0
       const check = () => {

@@ -8,6 +8,8 @@ import type { Replica } from './replica.ts'
 
 export class HostedReplicas {
   readonly #led = new Map<string, Partition>()
+  /** The same by topic id and index. The data path would otherwise build and hash a key for each lookup. */
+  readonly #ledByTopic = new Map<Uuid, Map<number, Partition>>()
   readonly #followed = new Map<string, FollowedPartition>()
   /** The offline replicas, each with the error that requests get. */
   readonly #offline = new Map<string, PartitionUnavailable>()
@@ -33,6 +35,12 @@ export class HostedReplicas {
     return this.#led.get(key) ?? this.#followed.get(key)
   }
 
+  /** Undefined unless this node leads the partition, and it is available. */
+  available(topicId: Uuid, index: number): Partition | undefined {
+    const partition = this.#ledByTopic.get(topicId)?.get(index)
+    return partition?.unavailable ? undefined : partition
+  }
+
   /** Includes offline replicas. */
   has(key: string): boolean {
     return this.get(key) !== undefined || this.#offline.has(key)
@@ -40,8 +48,12 @@ export class HostedReplicas {
 
   set(key: string, replica: Partition | FollowedPartition): void {
     this.delete(key)
-    if (replica instanceof Partition) this.#led.set(key, replica)
-    else this.#followed.set(key, replica)
+    if (!(replica instanceof Partition)) return void this.#followed.set(key, replica)
+    this.#led.set(key, replica)
+    this.#ledByTopic.set(
+      replica.topicId,
+      (this.#ledByTopic.get(replica.topicId) ?? new Map()).set(replica.index, replica),
+    )
   }
 
   goOffline(key: string, reason: PartitionUnavailable): void {
@@ -52,12 +64,16 @@ export class HostedReplicas {
   /** Returns true if the key had an entry. */
   delete(key: string): boolean {
     const wasOffline = this.#offline.delete(key)
+    const led = this.#led.get(key)
+    const ofTopic = led && this.#ledByTopic.get(led.topicId)
+    if (led && ofTopic?.delete(led.index) && ofTopic.size === 0) this.#ledByTopic.delete(led.topicId)
     const wasLed = this.#led.delete(key)
     return this.#followed.delete(key) || wasLed || wasOffline
   }
 
   clear(): void {
     this.#led.clear()
+    this.#ledByTopic.clear()
     this.#followed.clear()
     this.#offline.clear()
   }

@@ -55,6 +55,11 @@ export class Partition extends Replica {
     return this.#replicas.followerEnds
   }
 
+  /** One entry of `followerEnds`, or -1. */
+  followerEnd(id: number): number {
+    return this.#replicas.followerEnd(id)
+  }
+
   /**
    * The largest log end of any electable replica, including this one. It exceeds the local log end until all of them
    * have applied a truncation. Undefined if one has not fetched in this leader epoch, or if the ISR is below
@@ -66,7 +71,7 @@ export class Partition extends Replica {
     let end = this.log.logEndOffset
     for (const id of isr) {
       if (id === this.brokerId) continue
-      const followerEnd = this.followerEnds.get(id) ?? -1
+      const followerEnd = this.followerEnd(id)
       if (followerEnd < 0) return undefined
       end = Math.max(end, followerEnd)
     }

@@ -111,7 +111,10 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
    * NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR where the log could not be opened.
    */
   lookup(topicId: Uuid, index: number): Partition {
-    return this.#hosted.leader(replicaKey(topicId, index), this.#knows(topicId, index))
+    return (
+      this.#hosted.available(topicId, index) ??
+      this.#hosted.leader(replicaKey(topicId, index), this.#knows(topicId, index))
+    )
   }
 
   /** Like `lookup`, by the topic's name. */
@@ -121,16 +124,22 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
 
   /** The replica of this node, led or followed: to be read up to its high watermark. Throws as `lookup`. */
   lookupReplica(topicId: Uuid, index: number): Replica {
-    return this.#hosted.any(replicaKey(topicId, index), this.#knows(topicId, index))
+    return (
+      this.#hosted.available(topicId, index) ??
+      this.#hosted.any(replicaKey(topicId, index), this.#knows(topicId, index))
+    )
   }
 
   lookupForFollower(target: FetchTarget, query: FetchQuery): Partition {
-    const key = replicaKey(target.topicId, target.partition)
-    const replica = this.#hosted.get(key)
-    const led = replica instanceof Partition && !replica.unavailable ? replica : undefined
+    const { topicId, partition } = target
+    const key = replicaKey(topicId, partition)
+    const led = this.#hosted.available(topicId, partition)
     this.#peers?.guard.checkFetch(key, { target, follower: followerOf(query), led })
     // The guard may have taken the partition offline.
-    return this.#hosted.leader(key, led !== undefined || this.#knows(target.topicId, target.partition))
+    return (
+      this.#hosted.available(topicId, partition) ??
+      this.#hosted.leader(key, led !== undefined || this.#knows(topicId, partition))
+    )
   }
 
   /** One sentence per replica that cannot do its work. */

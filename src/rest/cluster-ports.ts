@@ -108,6 +108,8 @@ export interface GroupView {
   /** Empty unless Stable. */
   readonly assignor: string
   readonly members: readonly GroupMemberView[]
+  /** The broker that has listed the group. FindCoordinator would need DESCRIBE on the group. */
+  readonly coordinatorId?: number
 }
 
 /** What a group has committed in one partition, and how far the partition has come. */
@@ -129,6 +131,8 @@ export interface GroupAdmin {
   /** By topic and partition. */
   lags(group: GroupView): Promise<readonly GroupLagView[]>
   coordinatorId(groupId: string): Read<number>
+  /** Deletes the group and its offsets. Rejects if it does not exist or has members. */
+  deleteGroup(groupId: string): Promise<void>
 }
 
 /** An entry in the words of Kafka: TOPIC, LITERAL, READ, ALLOW, ... */

@@ -193,3 +193,19 @@ test('a request is dropped if its client disconnects during the wait', async t =
   await clock.advance(1000)
   deepStrictEqual(engine.calls, [])
 })
+
+test("of the changes of topic configs, only those of a mirror's own retention go to the coordinator", async t => {
+  const { app, engine, cluster } = await start(t, async () => new Response(null, { status: 204 }))
+  engine.fencedRetentionKeys = topic => (topic === 'orders' ? ['retention.ms'] : [])
+  const isSent = async (method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, payload?: object) => {
+    await app.inject({ method, url: `${BASE}/topics/${path}`, ...(payload && { payload }) })
+    return cluster.sentTo.splice(0).length > 0
+  }
+  const setting = (name: string) => ({ data: [{ name, value: '5' }] })
+  ok(await isSent('POST', 'orders/configs:alter', setting('retention.ms')))
+  ok(await isSent('PUT', 'orders/configs/retention.ms', { value: '5' }))
+  ok(await isSent('DELETE', 'orders/configs/retention.ms'))
+  ok(!(await isSent('GET', 'orders/configs/retention.ms')))
+  ok(!(await isSent('POST', 'orders/configs:alter', setting('segment.ms'))))
+  ok(!(await isSent('POST', 'plain/configs:alter', setting('retention.ms'))))
+})

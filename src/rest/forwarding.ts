@@ -5,15 +5,27 @@
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { Static } from 'typebox'
 import { fetchFailureOf } from '../core/errors.ts'
 import { clientOf } from './authentication.ts'
 import type { RestContext } from './context.ts'
 import { CoordinatorWait } from './coordinator-wait.ts'
 import { restError } from './errors.ts'
 import { FORWARDED_HEADER, type ForwardedRequest, type Forwarding, SIGNED_TIME_HEADER } from './ports.ts'
+import type { AlterConfigsBody } from './schemas/configs.ts'
 
 /** What is about links: their own resources, and what happens to them. */
 const ABOUT_LINKS = /^\/kafka\/v3\/clusters\/[^/]+\/(?:links|events)(?:[/?:]|$)/
+
+/** The link state holds the own retention of a fenced mirror, and only the link coordinator writes it. */
+function changesOwnRetention(request: FastifyRequest, engine: RestContext['engine']): boolean {
+  if (['GET', 'HEAD'].includes(request.method) || !request.routeOptions.url?.includes('/:topic_name/configs'))
+    return false
+  const { topic_name: topic, name } = request.params as { topic_name: string; name?: string }
+  const names =
+    name === undefined ? (request.body as Static<typeof AlterConfigsBody>).data.map(entry => entry.name) : [name]
+  return engine.fencedRetentionKeys(topic).some(key => names.includes(key))
+}
 
 /** Headers of an answer that the client gets too. */
 const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
@@ -47,7 +59,7 @@ export function forwardToCoordinator(
       if (time !== undefined) reply.header(SIGNED_TIME_HEADER, time)
       throw restError('LOGIN_REFUSED', { reason: problem })
     }
-    if (!ABOUT_LINKS.test(request.url)) return
+    if (!ABOUT_LINKS.test(request.url) && !changesOwnRetention(request, engine)) return
     const gone = new AbortController()
     reply.raw.once('close', () => gone.abort())
     while (!engine.ready) {

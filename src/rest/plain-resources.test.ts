@@ -80,7 +80,7 @@ test('names of groups and members may hold anything, and links to them lead back
   strictEqual(lag.body.consumer_id, 'm/1')
 })
 
-test('a commit ahead of the log end is no negative lag, an unknown end is left out, hidden topics too', async t => {
+test('a commit ahead of the log end is no negative lag, an unknown end is listed apart, and hidden topics are left out', async t => {
   const access: RestContext['access'] = {
     firstDenied: (_client, needs) => needs.find(({ name }) => name === 'hidden'),
   }
@@ -93,11 +93,13 @@ test('a commit ahead of the log end is no negative lag, an unknown end is left o
       [1, 7],
     ],
   )
+  deepStrictEqual(body.unknown_lags, [{ topic_name: 'orders', partition_id: 2, current_offset: 3 }])
   const summary = await send('GET', '/consumer-groups/a%20group/lag-summary')
   deepStrictEqual(
     [summary.body.max_lag, summary.body.total_lag, summary.body.max_lag_partition_id, summary.body.max_lag_consumer_id],
     [7, 7, 1, ''],
   )
+  deepStrictEqual(summary.body.unknown_lags, body.unknown_lags)
   strictEqual((await send('GET', '/consumer-groups/a%20group/lags/hidden/partitions/0')).status, 403)
   strictEqual((await send('GET', '/consumer-groups/a%20group/lags/orders/partitions/2')).status, 404)
   strictEqual((await send('GET', '/consumer-groups/none/lag-summary')).body.error_code, 40403)

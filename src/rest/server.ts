@@ -5,6 +5,7 @@ import type { TlsOptions } from 'node:tls'
 import fastifySwagger from '@fastify/swagger'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import fastify, { type FastifyInstance } from 'fastify'
+import { KEEP_ALIVE_MS } from '../core/idle-flows.ts'
 import { requireAuthentication } from './authentication.ts'
 import { type RestApp, type RestContext, wasAdmitted } from './context.ts'
 import { guardDryRuns } from './dry-runs.ts'
@@ -12,6 +13,7 @@ import { errorResponse } from './errors.ts'
 import { forwardToCoordinator, wasForwarded } from './forwarding.ts'
 import { openApiOptions } from './openapi.ts'
 import { readBodies, refuseMalformed, refuseUnroutable } from './request-bodies.ts'
+import { batchRoutes } from './routes/batches.ts'
 import { brokerRoutes } from './routes/brokers.ts'
 import { clusterAclRoutes } from './routes/cluster-acls.ts'
 import { clusterRoutes } from './routes/clusters.ts'
@@ -61,6 +63,8 @@ function emptyApplication(tls: TlsOptions | undefined) {
   }
   // A server with TLS is a server as far as routes can tell.
   const app = tls ? (fastify({ ...options, https: tls }) as unknown as FastifyInstance) : fastify(options)
+  // The data connections of a tunnel can be idle for minutes, and the other end's probes stop at its proxy.
+  app.server.on('connection', socket => socket.setKeepAlive(true, KEEP_ALIVE_MS))
   readBodies(app)
   return app.withTypeProvider<TypeBoxTypeProvider>()
 }
@@ -119,6 +123,7 @@ export function restRoutes(routes: RestApp, context: RestContext): void {
   linkDefinitionRoutes(routes, context)
   secretKeyRoutes(routes, context)
   mirrorRoutes(routes, context)
+  batchRoutes(routes, context)
   verificationRoutes(routes, context)
   cutoverRoutes(routes, context)
   cutoverGroupRoutes(routes, context)

@@ -7,6 +7,7 @@ import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../client/partitio
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../client/source-error-of.ts'
+import { type UnfinishedTransaction, unfinishedTransactions } from '../client/unfinished-transactions.ts'
 import { describeClientQuotas, describeScramUsers } from '../client/user-requests.ts'
 import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../link/ports/index.ts'
 import { ErrorCode } from '../protocol/errors.ts'
@@ -30,10 +31,16 @@ export function sourceAdmin({ pool, brokers: client, timeout }: KafkaClient): So
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
+    unfinishedTransactions: signal => timeout.run(stop => ofAllCoordinators(pool, stop), signal),
     ownUserNames: () => pool.userNames(),
     scramUsers: signal => timeout.run(stop => pool.sendToAny(to => describeScramUsers(to, stop), stop), signal),
     clientQuotas: signal => timeout.run(stop => clientQuotas(pool, stop), signal),
   }
+}
+
+async function ofAllCoordinators(pool: BrokerPool, signal: AbortSignal): Promise<UnfinishedTransaction[]> {
+  const listings = pool.brokers.map(async ({ id }) => unfinishedTransactions(await pool.sharedTo(id, signal), signal))
+  return (await Promise.allSettled(listings)).flatMap(listing => (listing.status === 'fulfilled' ? listing.value : []))
 }
 
 function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | undefined> {

@@ -39,6 +39,25 @@ test('a connection on which nothing is asked is closed, and opened again for the
   assert.equal((await send()).get(0), 0)
 })
 
+test('a read of stable offsets that waits for replication holds up no other request', async t => {
+  const { kafka, source, until } = await startBench(t)
+  kafka.missingApis.clear()
+  kafka.stableReadMs = 5000
+  kafka.addTopic('orders', [1])
+  await during(until, source.describeTopics(['orders']))
+  let hasReturned = false
+  const stable = source
+    .stableGroupOffsets([{ groupId: 'billing', topics: [{ topic: 'orders', partitions: [0] }] }])
+    .finally(() => {
+      hasReturned = true
+    })
+  await until(() => kafka.requests.includes('OffsetFetch@1'))
+  assert.deepEqual((await during(until, source.groupOffsets(['billing']))).offsets, new Map([['billing', []]]))
+  await during(until, source.describeTopics(['orders']))
+  assert.equal(hasReturned, false)
+  assert.deepEqual((await during(until, stable))?.offsets, new Map([['billing', []]]))
+})
+
 test('a connection that fetches is never idle, also where nothing comes', async t => {
   const { kafka, open, until, pass } = await startBench(t)
   const source = open({ idleMsMax: 1000 })
@@ -150,6 +169,21 @@ test('a survey tries every address, and says which APIs are missing and which to
   assert.deepEqual(missingApis, ['OffsetFetch', 'FindCoordinator', 'ListGroups', 'DescribeAcls'])
   assert.ok(topics && !(topics instanceof SourceError))
   assert.deepEqual(topics.names, ['orders'])
+})
+
+test("a survey does not test the configs of Kafka's own topics", async t => {
+  const { kafka, source, until } = await startBench(t)
+  const requestsOfSurvey = async () => {
+    kafka.requests.length = 0
+    await during(until, source.survey())
+    return kafka.requests.filter(request => request.startsWith('DescribeConfigs')).length
+  }
+  await requestsOfSurvey()
+  const withoutTopics = await requestsOfSurvey()
+  kafka.addTopic('__consumer_offsets', [1])
+  assert.equal(await requestsOfSurvey(), withoutTopics)
+  kafka.addTopic('orders', [1])
+  assert.ok((await requestsOfSurvey()) > withoutTopics)
 })
 
 test('a survey without any answer says so of each server', async t => {

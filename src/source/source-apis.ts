@@ -20,6 +20,7 @@ import { DescribeClientQuotasApi } from '../protocol/messages/48-describe-client
 import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describe-user-scram-credentials.ts'
 import { DescribeClusterApi } from '../protocol/messages/60-describe-cluster.ts'
 import { DescribeProducersApi } from '../protocol/messages/61-describe-producers.ts'
+import { DescribeTransactionsApi } from '../protocol/messages/65-describe-transactions.ts'
 import { ListTransactionsApi } from '../protocol/messages/66-list-transactions.ts'
 import { ConsumerGroupDescribeApi } from '../protocol/messages/69-consumer-group-describe.ts'
 import { ShareGroupDescribeApi } from '../protocol/messages/77-share-group-describe.ts'
@@ -53,6 +54,7 @@ export const sourceApis: ReadonlyMap<number, SourceApi> = new Map<number, Source
   [DescribeUserScramCredentialsApi.key, {}],
   [DescribeClusterApi.key, {}],
   [DescribeProducersApi.key, {}],
+  [DescribeTransactionsApi.key, {}],
   [ListTransactionsApi.key, {}],
   [ConsumerGroupDescribeApi.key, {}],
   [ShareGroupDescribeApi.key, {}],

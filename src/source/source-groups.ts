@@ -52,7 +52,8 @@ export class SourceGroups {
     this.#list = mergingNames((_, signal) => this.#lister.list(signal))
     this.#findCoordinators = mergingNames(find)
     this.#committed = perBroker(connections, offsetFetch)
-    this.#stable = perBroker(connections, stableOffsetFetch)
+    // From Kafka 4.0, this read waits until the coordinator's earlier writes are replicated. A failover goes on without it.
+    this.#stable = perBroker({ to: id => pool.sharedTo(id, undefined, 'replication') }, stableOffsetFetch)
     this.#members = perBroker(connections, groupMembers)
     this.#shareStarts = perBroker(connections, describeShareGroupOffsets)
   }

@@ -162,7 +162,10 @@ async function visibleTopics(pool: BrokerPool, signal?: AbortSignal): Promise<Su
   const topics = await describeAllTopics(pool, signal)
   const names = topics.map(({ name }) => name)
   const unreadable = topics.flatMap(({ name, mayRead }) => (mayRead === false ? [name] : []))
-  const requested = names.slice(0, CONFIG_SAMPLE_SIZE)
+  // The link needs no configs of a topic that it may only describe, such as __consumer_offsets.
+  const requested = topics
+    .flatMap(({ name, mayRead }) => (mayRead === false || name.startsWith('__') ? [] : name))
+    .slice(0, CONFIG_SAMPLE_SIZE)
   const configsError = await new SourceConfigs(pool).configs(requested, signal).then(() => undefined, sourceErrorOf)
   return { names, unreadable, unwritable: unwritableOf(topics), configsError }
 }

@@ -1,8 +1,10 @@
 /** Opens a WebSocket to the REST listener of a destination node, with the link's TLS settings and credentials. */
+
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { WebSocket } from 'ws'
 import type { SourceSecurity } from '../client/security/source-security.ts'
+import { KEEP_ALIVE_MS } from '../core/idle-flows.ts'
 import { printableLine } from '../core/printable.ts'
 import { TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH } from '../core/tunnel-endpoint.ts'
 import { type OutboundSettings, SourceError, type SourceFailure } from '../link/ports/index.ts'
@@ -18,7 +20,6 @@ export interface WebSocketOptions {
 /** The node does not know the link, but may not have read it yet. */
 export class LinkNotKnownYet extends SourceError {}
 
-const KEEP_ALIVE_MS = 60_000
 const ERROR_BODY_CHARS_MAX = 2000
 const failureByStatus: Readonly<Record<number, SourceFailure>> = { 401: 'login', 403: 'authorization', 429: 'login' }
 

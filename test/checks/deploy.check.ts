@@ -100,13 +100,15 @@ test('the container file is made of known instructions and starts the server on 
   deepStrictEqual(JSON.parse(valueIn('ENTRYPOINT')), ['lockstep'])
   strictEqual(serverArguments(command).config, '/etc/lockstep/server.properties')
   match(valueIn('FROM'), /^node:24-/)
+  // A pattern would also match the tarballs that npm pack has left in the clone for other versions.
+  strictEqual(valueIn('COPY'), `lockstep-${version}.tgz /tmp/lockstep.tgz`)
   const settings = settingsOf(contentOf('server.properties'))
   const ports = [...settings.listeners.listen, settings.rest.endpoint].map(({ port }) => String(port))
   deepStrictEqual(valueIn('EXPOSE').split(' '), ports)
   ok(settings.dataDirectory.startsWith(`${valueIn('VOLUME')}/`))
 })
 
-test('the chart has the current version, rules and dashboard', () => {
+test('the container file and the chart have the current version, rules and dashboard', () => {
   for (const [path, text] of chartFiles())
     ok(readFileSync(path, 'utf8') === text, `${path}: run npm run generate:chart`)
 })

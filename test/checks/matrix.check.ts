@@ -1,7 +1,14 @@
 /** The plan of the matrix of joined destinations, and whether the variants of suites hold every value that it varies. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { allCombinations, type Combination, matrixSuites, nameOf, plannedRuns } from '../support/matrix/combinations.ts'
+import {
+  allCombinations,
+  type Combination,
+  clusterOf,
+  matrixSuites,
+  nameOf,
+  plannedRuns,
+} from '../support/matrix/combinations.ts'
 import { VARIANTS } from '../support/runner/suite-plan.ts'
 
 const columns = ['source', 'destination', 'shape', 'security'] as const
@@ -27,6 +34,10 @@ test('the byte-exact suite runs with every combination, any two values meet in o
     deepStrictEqual(named(runsOf(name)), named(allCombinations))
   const others = runs.filter(({ suite }) => !suite.isExhaustive).flatMap(run => run.combinations)
   deepStrictEqual([...pairsIn(others)].sort(), [...pairsIn(allCombinations)].sort())
+})
+
+test('a plan starts nodes in every cluster of the matrix', () => {
+  deepStrictEqual(runsOf('plan-shapes').map(clusterOf), [...new Set(allCombinations.map(clusterOf))])
 })
 
 test('every suite runs with every version on both sides, or as far as it has something to say', () => {

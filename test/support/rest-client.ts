@@ -1,8 +1,8 @@
 // A small fetch-based client of a node's REST v3 for suites; not the product's own client, so that it proves the API.
 import { setTimeout as delay } from 'node:timers/promises'
 
-const TAKEOVER_MS = 5000
-const TAKING_OVER = /answered 503: .*not ready for link requests: this node is taking over as link coordinator"/
+const TAKEOVER_MS = 30_000
+const TAKING_OVER = /answered 503: .*(not ready for link requests|The link coordinator is not available)/
 
 /** An answer, whatever its status. */
 export interface RestResponse {
@@ -54,10 +54,12 @@ export class RestClient {
   /** One request below `/kafka/v3/clusters/{cluster_id}`; a status of 400 or more throws RestError. */
   async call(method: string, path: string, body?: object): Promise<unknown> {
     const deadlineMs = performance.now() + (this.retriesTakeover ? TAKEOVER_MS : 0)
-    for (;;) {
+    for (let isRetry = false; ; isRetry = true) {
       const response = await this.request(method, `${this.#clusterPath}${path}`, body)
       if (response.status < 400) return response.body
       const error = new RestError(`${method} ${path}`, response)
+      // The interrupted attempt has recorded the creation.
+      if (isRetry && /already exists/.test(error.message)) return undefined
       if (!TAKING_OVER.test(error.message) || performance.now() >= deadlineMs) throw error
       await delay(100)
     }

@@ -5,7 +5,9 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { produce } from '../../src/broker/fakes/requests.ts'
-import { TestNode } from '../../src/broker/fakes/test-node.ts'
+import { SessionClient } from '../../src/broker/fakes/session-client.ts'
+import { TestNode, testClient } from '../../src/broker/fakes/test-node.ts'
+import { ManualClock } from '../../src/core/fakes/manual-clock.ts'
 import { randomUuid } from '../../src/core/uuid.ts'
 import { MembersBench } from '../../src/destination/client/members/fakes/members-bench.ts'
 import { clusterStatusRecord } from '../../src/link/remote/status/status-codec.ts'
@@ -73,4 +75,22 @@ test('a replica that has left does not keep the caller that removed it', async t
   const caller = new WeakRef(new Caller())
   await partition.leave(caller.deref()?.reason() as PartitionUnavailable)
   strictEqual(await isCollected(caller), true)
+})
+
+test('an abandoned fetch session does not keep its connection or the metadata of its last request', async t => {
+  const clock = new ManualClock()
+  const node = await TestNode.start({ clock })
+  t.after(() => node.close())
+  const topics = Array.from({ length: 100 }, (_, index) => `t${index}`)
+  for (const topic of topics) await node.createTopic(topic)
+  for (const size of [1, topics.length]) {
+    const client = new SessionClient(node)
+    await client.fetch({ want: Object.fromEntries(topics.slice(0, size).map(topic => [topic, 0])) })
+    await client.fetch()
+    const [connection, image] = [new WeakRef(client.connection), new WeakRef(node.controller.image)]
+    client.connection = testClient()
+    await node.createTopic(`after-${size}`)
+    await clock.advance(10_000)
+    deepStrictEqual([await isCollected(connection), await isCollected(image)], [true, true], `${size} partitions`)
+  }
 })

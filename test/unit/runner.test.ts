@@ -54,8 +54,8 @@ test('a change selects the suites of its folders, its own suite first, within th
     'sources/tunnel-firewall',
     'sources/tunnel-joined',
   ])
-  const { chosen, postponed } = suitesOfChange(['src/replica/replica.ts', fileOf('failover/migration-full')])
-  strictEqual(chosen[0]?.name, 'failover/migration-full')
+  const { chosen, postponed } = suitesOfChange(['src/replica/replica.ts', fileOf('failover/migration')])
+  strictEqual(chosen[0]?.name, 'failover/migration')
   ok(totalSeconds(chosen.map(labelOf)) <= CHANGED_SECONDS_MAX && postponed.length > 0)
   throws(() => changedFiles('no-such-commit'), /--since must name a commit/)
 })
@@ -156,13 +156,38 @@ test('the pool adds one of the permitted suites, and only after it has found a c
   await pool
 })
 
+test('beside other work, the pool runs one suite at a time, and those without Kafka first', async () => {
+  const running = new Map<string, () => void>()
+  const other = Promise.withResolvers<void>()
+  const pool = runPool([...'ABx'], {
+    concurrency: 2,
+    beside: other.promise,
+    mayBeExtra: suite => suite === 'x',
+    run: suite => new Promise(resolve => running.set(suite, resolve)),
+    hasIdleCore: async () => true,
+  })
+  for (const [step, started] of [
+    [() => {}, 'x'],
+    [() => running.get('x')?.(), 'xA'],
+    [other.resolve, 'xAB'],
+  ] as const) {
+    step()
+    await turn()
+    strictEqual([...running.keys()].join(''), started)
+  }
+  for (const end of running.values()) end()
+  await pool
+})
+
 test("a stage's process adds its counts, and counts as a failure if it ends without a summary", async () => {
-  const summary = '✔ one\nℹ tests 3\nℹ pass 2\nℹ fail 1\nℹ duration_ms 5\n'
+  const lines = '✔ one (1.5ms)\n✔ two (1ms) # unfinished\n✖ three (2ms)\n'
+  const summary = `${lines}ℹ tests 3\nℹ pass 2\nℹ fail 1\nℹ duration_ms 5\n`
   const failed = await runStageProcess(['-e', `process.stdout.write(${JSON.stringify(summary)}); process.exitCode = 1`])
   deepStrictEqual(
     [failed.output, failed.counts['tests'], failed.counts['passed'], failed.counts['failed']],
-    ['✔ one\n', 3, 2, 1],
+    [lines, 3, 2, 1],
   )
+  deepStrictEqual(failed.passed, ['one'])
   const crashed = await runStageProcess(['-e', "process.kill(process.pid, 'SIGKILL')"])
   deepStrictEqual([crashed.counts['tests'], crashed.counts['failed']], [0, 1])
 })

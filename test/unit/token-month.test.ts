@@ -70,7 +70,7 @@ test('one connection outlasts a month of tokens, key rotations and short outages
     'sasl.jaas.config': 'OAuthBearerLoginModule required clientId="link" clientSecret="made-up";',
   }
   const { sasl } = await new SourceSecurity(properties, { clock, secrets: undefined }).forConnection()
-  const times = { connectTimeoutMs: 5000, requestTimeoutMs: 5000 }
+  const times = { connectTimeoutMs: 5000, requestTimeoutMs: 5000, idleMsMax: -1 }
   const connection = await BrokerConnection.connect({ host: '127.0.0.1', port, clientId: 'a', ...times, clock, sasl })
   t.after(() => connection.close())
   // A promise keeps each of its callbacks until it settles.

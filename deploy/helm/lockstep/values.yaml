@@ -23,7 +23,8 @@ joined:
   # A node refuses the id of a Kafka broker or controller. If your cluster uses these ids, set 200 for 2000 and 2001.
   nodeIdPrefix: 100
   clusterId: ""
-  # The disk space for mirror logs on each node, 20 GiB. Keep it below half of storage.size. 0 keeps a full copy.
+  # The disk space for mirror logs on each node. 0 keeps a full copy. The chart lowers this default, 20 GiB,
+  # to half of storage.size. It uses any other value as it is, so keep yours within half of the volume.
   localMaxBytes: 21474836480
   # host:port of the KRaft controllers.
   controllers: []
@@ -159,8 +160,11 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 
-# These are passed to the nodes' pods as they are. The Job also uses nodeSelector and tolerations.
+# The nodes' pods mount a service account token only if you name an account here, even "default",
+# or if config, links or env name a path under /var/run/secrets. The account's own setting then applies.
 serviceAccountName: ""
+
+# These are passed to the nodes' pods as they are. The Job also uses nodeSelector and tolerations.
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}

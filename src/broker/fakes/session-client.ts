@@ -7,7 +7,7 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import { errorName } from '../../protocol/errors.ts'
 import { FetchApi, type FetchRequest } from '../../protocol/messages/01-fetch.ts'
 import type { Input } from '../../protocol/schema/message.ts'
-import type { TestNode } from './test-node.ts'
+import { type TestNode, testClient } from './test-node.ts'
 
 export interface SessionRequest {
   /** Partition 0 of these topics, with the offset to fetch from. */
@@ -18,12 +18,15 @@ export interface SessionRequest {
   readonly epoch?: number
   readonly replicaId?: number
   readonly maxBytes?: number
+  readonly minBytes?: number
+  readonly maxWaitMs?: number
   readonly currentLeaderEpoch?: number
 }
 
 export class SessionClient {
   sessionId = 0
   epoch = 0
+  connection = testClient()
   readonly #node: TestNode
   /** Ids as they were at the first use of a name: a topic that is made anew keeps its old id here. */
   readonly #ids = new Map<string, string>()
@@ -41,8 +44,8 @@ export class SessionClient {
     })
     const request: Input<typeof FetchRequest> = {
       ...(version >= 15 ? { replicaState: { replicaId: options.replicaId ?? -1 } } : {}),
-      maxWaitMs: 0,
-      minBytes: 1,
+      maxWaitMs: options.maxWaitMs ?? 0,
+      minBytes: options.minBytes ?? 1,
       maxBytes: options.maxBytes ?? 1 << 20,
       sessionId: options.sessionId ?? this.sessionId,
       sessionEpoch: options.epoch ?? this.epoch,
@@ -52,7 +55,7 @@ export class SessionClient {
       })),
       forgottenTopicsData: (options.forget ?? []).map(topic => ({ ...named(topic), partitions: [0] })),
     }
-    const response = await this.#node.call(FetchApi, request, { version })
+    const response = await this.#node.call(FetchApi, request, { version, client: this.connection })
     if (!response) return 'no answer'
     if (response.errorCode !== 0) return errorName(response.errorCode)
     this.sessionId = response.sessionId

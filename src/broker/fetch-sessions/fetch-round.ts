@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/01-fetch.ts'
+import type { SessionReader } from './awake-partitions.ts'
 import { type FetchSession, nextEpoch } from './fetch-session.ts'
 import type { SessionCache } from './session-cache.ts'
 import {
@@ -36,7 +37,7 @@ export interface FetchRound {
   /** Present in an incremental fetch. */
   readonly session?: FetchSession
   /** In the order in which they are read. */
-  readonly wanted: readonly WantedPartition[]
+  wanted(reader: SessionReader): readonly WantedPartition[]
   /** Given an answer for each wanted partition; to be called once. */
   conclude(responses: readonly PartitionWithResponse[]): SessionResponse
   /** In place of `conclude`: nothing is told, the client is over its quota and asks again (KIP-219). */
@@ -78,7 +79,7 @@ const forgottenIn = (request: FetchRequest) =>
   )
 
 const withoutSession = (wanted: ReadonlyMap<string, WantedPartition>): FetchRound => ({
-  wanted: [...wanted.values()],
+  wanted: () => [...wanted.values()],
   conclude: responses => ({ errorCode: ErrorCode.NONE, sessionId: NO_SESSION, included: responses }),
   postpone: nothingWithoutSession,
 })
@@ -97,7 +98,7 @@ function firstOfSession(
 ): FetchRound {
   const partitions = Array.from(wanted.values(), one => new SessionPartition(one))
   return {
-    wanted: partitions,
+    wanted: () => partitions,
     conclude(responses) {
       const usesTopicIds = of.version >= TOPIC_ID_VERSION
       const session = cache.create({ privileged: of.fromFollower, usesTopicIds, partitions })
@@ -110,20 +111,18 @@ function firstOfSession(
 
 /** Only what is news is told, and who brought data comes last next time. */
 function nextOfSession(session: FetchSession): FetchRound {
-  const partitions = [...session.partitions]
   const expectedEpoch = session.epoch
   // Another connection may use the session meanwhile.
   const errorCode = () => (session.epoch === expectedEpoch ? ErrorCode.NONE : ErrorCode.INVALID_FETCH_SESSION_EPOCH)
   return {
     session,
-    wanted: partitions,
+    wanted: reader => session.awake.take(reader),
     postpone: () => ({ errorCode: errorCode(), sessionId: session.id, included: [] }),
     conclude(responses) {
       if (errorCode() !== ErrorCode.NONE) return { errorCode: errorCode(), sessionId: session.id, included: [] }
-      const included = responses.filter(({ response }, index) => {
-        const partition = partitions[index]
-        if (!partition?.recordIfChanged(response)) return false
-        if ((response.records?.length ?? 0) > 0) session.moveToEnd(partition)
+      const included = responses.filter(({ wanted, response }) => {
+        if (!(wanted instanceof SessionPartition && wanted.recordIfChanged(response))) return false
+        if ((response.records?.length ?? 0) > 0) session.awake.moveToEnd(wanted)
         return true
       })
       return { errorCode: ErrorCode.NONE, sessionId: session.id, included }

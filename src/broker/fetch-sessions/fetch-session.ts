@@ -2,7 +2,7 @@
  * An incremental fetch session (KIP-227): the partitions that one client fetches over and over; kept by the session
  * cache.
  */
-import type { IdleWatch } from './idle-watch.ts'
+import { AwakePartitions } from './awake-partitions.ts'
 import { type NamedPartition, partitionKey, SessionPartition, type WantedPartition } from './session-partition.ts'
 
 /** The epoch after the highest is 1: 0 starts a session. */
@@ -24,8 +24,7 @@ export class FetchSession {
   epoch = 1
   /** Size when it was last used, which is what evictions compare. */
   rankedSize: number
-  idle: IdleWatch | undefined
-  /** In the order in which they are read: those that brought data last come last. */
+  readonly awake = new AwakePartitions()
   readonly #partitions = new Map<string, SessionPartition>()
 
   constructor(options: {
@@ -40,7 +39,10 @@ export class FetchSession {
     this.usesTopicIds = options.usesTopicIds
     this.createdMs = options.nowMs
     this.lastUsedMs = options.nowMs
-    for (const partition of options.partitions) this.#partitions.set(partitionKey(partition), partition)
+    for (const partition of options.partitions) {
+      this.#partitions.set(partitionKey(partition), partition)
+      this.awake.wake(partition)
+    }
     this.rankedSize = this.#partitions.size
   }
 
@@ -48,25 +50,18 @@ export class FetchSession {
     return this.#partitions.size
   }
 
-  get partitions(): IterableIterator<SessionPartition> {
-    return this.#partitions.values()
-  }
-
   /** Takes over what a request changes: new partitions come last, those known keep their place. */
   update(wanted: ReadonlyMap<string, WantedPartition>, forgotten: readonly NamedPartition[]): void {
-    if (wanted.size + forgotten.length > 0) this.idle?.end()
     for (const [key, one] of wanted) {
-      const known = this.#partitions.get(key)
-      if (known) known.update(one.requested)
-      else this.#partitions.set(key, new SessionPartition(one))
+      const partition = this.#partitions.get(key) ?? new SessionPartition(one)
+      partition.update(one.requested)
+      this.#partitions.set(key, partition)
+      this.awake.wake(partition)
     }
-    for (const one of forgotten) this.#partitions.delete(partitionKey(one))
-  }
-
-  /** Lets a partition that brought data wait until the others had their turn. */
-  moveToEnd(partition: SessionPartition): void {
-    const key = partitionKey(partition)
-    if (!this.#partitions.delete(key)) return
-    this.#partitions.set(key, partition)
+    for (const key of forgotten.map(partitionKey)) {
+      const partition = this.#partitions.get(key)
+      if (partition) this.awake.remove(partition)
+      this.#partitions.delete(key)
+    }
   }
 }

@@ -70,6 +70,11 @@ export class SessionPartition implements WantedPartition {
     this.#logStartOffset = response.logStartOffset ?? -1n
   }
 
+  /** True if the client does not know these offsets. */
+  lacks({ highWatermark, logStartOffset = -1n }: PartitionResponse): boolean {
+    return highWatermark !== this.#highWatermark || logStartOffset !== this.#logStartOffset
+  }
+
   /** Is there anything in the answer that the client does not know? If so it counts as told. */
   recordIfChanged(response: PartitionResponse): boolean {
     const logStartOffset = response.logStartOffset ?? -1n
@@ -77,8 +82,7 @@ export class SessionPartition implements WantedPartition {
     const isNews =
       failed ||
       (response.records?.length ?? 0) > 0 ||
-      response.highWatermark !== this.#highWatermark ||
-      logStartOffset !== this.#logStartOffset ||
+      this.lacks(response) ||
       (response.preferredReadReplica ?? -1) >= 0 ||
       response.divergingEpoch !== undefined
     if (!isNews) return false

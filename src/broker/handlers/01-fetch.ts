@@ -19,13 +19,13 @@ import { ErrorCode } from '../../protocol/errors.ts'
 import { FetchApi, type FetchRequest, type FetchResponse } from '../../protocol/messages/01-fetch.ts'
 import type { Input } from '../../protocol/schema/message.ts'
 import { fetchFromLog } from '../../replica/fetch-from-log.ts'
-import type { FetchTarget } from '../../replica/fetch-query.ts'
+import type { FetchQuery, FetchTarget } from '../../replica/fetch-query.ts'
 import { type FetchedPartition, refusedFetch } from '../../replica/read-partition.ts'
 import { ResponseMemory } from '../../replica/response-memory.ts'
 import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
+import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
 import { beginRound, type PartitionWithResponse, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
-import { IdleWatch } from '../fetch-sessions/idle-watch.ts'
 import { type PartitionResponse, SessionPartition, type WantedPartition } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
 import { type RedirectedFetch, redirectedFetch } from '../redirected-fetch.ts'
@@ -54,35 +54,48 @@ export const fetch = handlerOf(FetchApi, {
     if ('errorCode' in round) return { throttleTimeMs: 0, errorCode: round.errorCode, responses: [] }
     if (replicaId >= 0) origin.throttle?.exempt()
     const readable = replicaId >= 0 ? readableByFollower(broker, origin) : readableByConsumer(broker, origin)
-    const { session } = round
-    const { clock, settings } = broker
+    const { clock, replicas, settings } = broker
+    const { client, progress } = origin
+    const awake = round.session?.awake
+    const reader = readerOf(request, origin, replicaId)
+    const memory = new ResponseMemory(broker.responseBudget, client.signal, broker.responseBuffers)
+    progress.onResponseSent(() => memory.release())
     const deadlineMs = clock.monotonicMs() + request.maxWaitMs
-    const idle = replicaId >= 0 && readable(undefined) ? session?.idle : undefined
-    if (idle && (await idle.lasts(request.maxWaitMs, origin.image))) {
-      const { errorCode, sessionId } = round.postpone()
-      return { throttleTimeMs: 0, errorCode, sessionId, responses: [] }
-    }
-    const resolved = round.wanted.map(wanted => resolve(origin.image, wanted, readable))
-    const redirected = replicaId === CONSUMER_REPLICA_ID ? redirectedOf(broker, request, { resolved, origin }) : NONE
-    const targets = resolved.map(one => (redirected.has(one) ? undefined : one.target)).filter(one => one !== undefined)
-    // Whoever is sent elsewhere need not wait for the others.
-    const maxWaitMs = redirected.size > 0 ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
-    const fetched = (await readTargets(broker, request, { targets, origin, replicaId, maxWaitMs })).values()
     const endpoints = new Map<number, NodeEndpoint>()
-    const { image } = broker.controller
-    const responses = resolved.map(one => {
-      const { wanted, topic, target, errorCode } = one
-      const elsewhere = redirected.get(one)
-      const result = elsewhere?.result ?? (target ? fetched.next().value : undefined) ?? missingPartition(errorCode)
-      const response = responseOf(result, { wanted, topic, origin, image, endpoints })
-      return { wanted, response: elsewhere ? { ...response, preferredReadReplica: elsewhere.replica } : response }
-    })
-    const bytes = responses.reduce((sum, { response }) => sum + PARTITION_BYTES + (response.records?.length ?? 0), 0)
+    const read = async (): Promise<Read[]> => {
+      const resolved = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
+      const redirected = replicaId === CONSUMER_REPLICA_ID ? redirectedOf(broker, request, { resolved, origin }) : NONE
+      const targets = resolved
+        .map(one => (redirected.has(one) ? undefined : one.target))
+        .filter(one => one !== undefined)
+      // Whoever is sent elsewhere need not wait for the others.
+      const maxWaitMs = redirected.size > 0 ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
+      const onWake = resolved.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
+      const fetched = (
+        await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
+      ).values()
+      const { image } = broker.controller
+      return resolved.map(one => {
+        const { wanted, topic, errorCode } = one
+        const elsewhere = redirected.get(one)
+        const target = elsewhere ? undefined : one.target
+        const result = elsewhere?.result ?? (target ? fetched.next().value : undefined) ?? missingPartition(errorCode)
+        const here = responseOf(result, { wanted, topic, origin, image, endpoints })
+        const response = elsewhere ? { ...here, preferredReadReplica: elsewhere.replica } : here
+        return { wanted, response, target, result, isRedirected: elsewhere !== undefined }
+      })
+    }
+    let responses = await read()
+    const mayWait = (): boolean => clock.monotonicMs() < deadlineMs && !client.signal.aborted
+    while (awake?.hasWoken && mayWait() && !isDue(responses, request, reader)) responses = await read()
+    const bytes = responses.reduce((sum, { result }) => sum + PARTITION_BYTES + result.records.length, 0)
     const mayRespond = replicaId >= 0 || (origin.throttle?.mayFetch(bytes) ?? true)
     const { errorCode, sessionId, included } = mayRespond ? round.conclude(responses) : round.postpone()
-    if (session && replicaId >= 0 && errorCode === ErrorCode.NONE) {
-      const follower = { replicaId, image: origin.image, clock, durationMs: settings.followerLagMaxMs / 4 }
-      session.idle = included.length === 0 ? IdleWatch.begin(broker.replicas, targets, follower) : undefined
+    // A request that waits for more bytes would read all its records again whenever a partition wakes.
+    if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
+      const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
+      for (const { wanted, target, result } of responses)
+        if (target && wanted instanceof SessionPartition) awake.sleepIfQuiet(wanted, { target, result }, parts)
     }
     return {
       throttleTimeMs: 0,
@@ -123,6 +136,34 @@ interface Resolved {
   readonly topic: TopicImage | undefined
   readonly errorCode: number
   readonly target: FetchTarget | undefined
+}
+
+/** A partition's result, and its response. `target` is absent unless it was read here. */
+interface Read extends PartitionWithResponse {
+  readonly target: FetchTarget | undefined
+  readonly result: FetchedPartition
+  readonly isRedirected: boolean
+}
+
+function readerOf(request: FetchRequest, { image, client, version }: RequestOrigin, replicaId: number): SessionReader {
+  return {
+    image,
+    client,
+    replicaId,
+    brokerEpoch: version >= REPLICA_STATE_VERSION ? Number(request.replicaState.replicaEpoch) : -1,
+    fromAnyReplica:
+      replicaId === DEBUGGING_REPLICA_ID || (replicaId === CONSUMER_REPLICA_ID && version >= ANY_REPLICA_VERSION),
+    isolation: request.isolationLevel === 1 ? 'read_committed' : 'read_uncommitted',
+  }
+}
+
+/** False if only a partition that has woken has ended the wait, so that the request can read it and wait on. */
+function isDue(reads: readonly Read[], { minBytes }: FetchRequest, reader: SessionReader): boolean {
+  const isUrgent = ({ wanted, response, target, result, isRedirected }: Read): boolean =>
+    isRedirected ||
+    (target !== undefined && (result.errorCode !== ErrorCode.NONE || result.divergingEpoch !== undefined)) ||
+    (reader.replicaId >= 0 && wanted instanceof SessionPartition && wanted.lacks(response))
+  return reads.reduce((sum, { result }) => sum + result.records.length, 0) >= minBytes || reads.some(isUrgent)
 }
 
 /** May the asker read the topic? undefined = a topic id that belongs to no topic. */
@@ -190,32 +231,29 @@ function redirectedOf(
 async function readTargets(
   broker: BrokerContext,
   request: FetchRequest,
-  of: {
-    readonly targets: readonly FetchTarget[]
+  of: Pick<FetchQuery, 'targets' | 'maxWaitMs' | 'onWake'> & {
+    readonly reader: SessionReader
     readonly origin: RequestOrigin
-    readonly replicaId: number
-    readonly maxWaitMs: number
+    readonly memory: ResponseMemory
   },
 ): Promise<FetchedPartition[]> {
-  const { client, progress } = of.origin
-  const memory = new ResponseMemory(broker.responseBudget, client.signal, broker.responseBuffers)
-  progress.onResponseSent(() => memory.release())
+  const { client, throttle } = of.origin
+  const { replicaId, brokerEpoch = -1, fromAnyReplica = false, isolation } = of.reader
   const { fetchBytesMax } = broker.settings
-  const quotaBytes = (of.replicaId < 0 && of.origin.throttle?.fetchBytesMax) || Number.POSITIVE_INFINITY
+  const quotaBytes = (replicaId < 0 && throttle?.fetchBytesMax) || Number.POSITIVE_INFINITY
   const bytesMax = Math.min(request.maxBytes, fetchBytesMax, client.responseBytesMax, shareOf(broker), quotaBytes)
   const query = {
-    replicaId: of.replicaId,
-    brokerEpoch: of.origin.version >= REPLICA_STATE_VERSION ? Number(request.replicaState.replicaEpoch) : -1,
-    fromAnyReplica:
-      of.replicaId === DEBUGGING_REPLICA_ID ||
-      (of.replicaId === CONSUMER_REPLICA_ID && of.origin.version >= ANY_REPLICA_VERSION),
-    isolation: request.isolationLevel === 1 ? ('read_committed' as const) : ('read_uncommitted' as const),
+    replicaId,
+    brokerEpoch,
+    fromAnyReplica,
+    isolation,
     maxWaitMs: of.maxWaitMs,
     minBytes: Math.min(request.minBytes, bytesMax),
     bytesMax,
     targets: of.targets,
-    memory,
+    memory: of.memory,
     signal: client.signal,
+    onWake: of.onWake,
   }
   return await fetchFromLog(broker.replicas, query, broker.clock)
 }

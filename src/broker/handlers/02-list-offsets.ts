@@ -98,7 +98,7 @@ async function responseFor(
 }
 
 /** Older clients do not know that a new leader may not know the end yet. */
-const codeFor = (errorCode: number, version: number): number =>
+export const codeFor = (errorCode: number, version: number): number =>
   errorCode === ErrorCode.OFFSET_NOT_AVAILABLE && version < OFFSET_NOT_AVAILABLE_VERSION
     ? ErrorCode.LEADER_NOT_AVAILABLE
     : errorCode

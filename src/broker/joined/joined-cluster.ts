@@ -19,6 +19,8 @@ export interface BrokerConfigs {
   /** Sends the request to a Kafka broker under the node's own principal. Resolves to no results if none responds. */
   describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse['results']>
   defaults(resourceType: number): ConfigDefaults
+  /** The API versions of the Kafka broker that was reached last. Undefined until one was reached. */
+  readonly apis?: ReadonlyMap<number, VersionRange> | undefined
 }
 
 export interface JoinedCluster {

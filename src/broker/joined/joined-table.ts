@@ -2,6 +2,8 @@
  * The dispatch table of a joined node: the standalone one, with the controller, or the other brokers, in the place of
  * what this node is not. Made by Broker.
  */
+import { hasKafka3Broker } from '../../metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { AlterConfigsApi } from '../../protocol/messages/33-alter-configs.ts'
 import { CreatePartitionsApi } from '../../protocol/messages/37-create-partitions.ts'
 import { IncrementalAlterConfigsApi } from '../../protocol/messages/44-incremental-alter-configs.ts'
@@ -15,6 +17,7 @@ import {
 } from './forwarded-alterations.ts'
 import { forwarded } from './forwarded-handlers.ts'
 import type { JoinedCluster } from './joined-cluster.ts'
+import { hasOldVersions } from './old-versions.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
 import { shareFetch } from './share-fetch.ts'
 
@@ -47,12 +50,23 @@ function joinedRow(row: Handler): Handler {
 const isForwarded = (key: number): boolean =>
   FORWARDED.has(key) || PARTLY_FORWARDED.has(key) || controllerRows.some(row => row.key === key)
 
-/** What ApiVersions tells: of what is passed on no more than the active controller takes. */
-export const announcedApis = (table: readonly Handler[], joined: JoinedCluster | undefined): readonly ServedApi[] =>
-  table.flatMap(({ key, announced }) => {
-    const theirs = isForwarded(key) ? joined?.controllerVersions(key) : undefined
-    const range = theirs
-      ? { min: Math.max(announced.min, theirs.min), max: Math.min(announced.max, theirs.max) }
-      : announced
-    return range.min <= range.max ? [{ key, ...range }] : []
+/**
+ * What ApiVersions reports. Some clients ask one broker and use its versions with all others, so a node announces no
+ * more than the Kafka brokers. Of a proxied API, it also announces no more than the active controller serves.
+ */
+export function announcedApis(
+  table: readonly Handler[],
+  joined: JoinedCluster | undefined,
+  image: MetadataImage,
+): readonly ServedApi[] {
+  const ofBrokers = joined?.brokerConfigs?.apis
+  const servesOldVersions = joined !== undefined && hasKafka3Broker(image)
+  return table.flatMap(({ key, announced }) => {
+    const ofController = (isForwarded(key) && joined?.controllerVersions(key)) || announced
+    const min = Math.max(announced.min, ofController.min)
+    const max = Math.min(announced.max, ofController.max, ofBrokers ? (ofBrokers.get(key)?.max ?? -1) : announced.max)
+    if (min > max) return []
+    // An old version is proxied as the row's oldest one.
+    return [{ key, min: servesOldVersions && hasOldVersions(key) && min === announced.min ? 0 : min, max }]
   })
+}

@@ -67,17 +67,20 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
   'GET /consumer-groups': list([
     { consumer_group_id: 'billing', is_simple: false, partition_assignor: 'range', state: 'STABLE', type: 'CLASSIC' },
   ]),
-  'GET /consumer-groups/billing/lags': list([
-    {
-      topic_name: 'orders',
-      partition_id: 0,
-      current_offset: 900,
-      log_end_offset: 4998,
-      lag: 4098,
-      consumer_id: 'consumer-1-7b1c',
-      client_id: 'consumer-1',
-    },
-  ]),
+  'GET /consumer-groups/billing/lags': {
+    ...list([
+      {
+        topic_name: 'orders',
+        partition_id: 0,
+        current_offset: 900,
+        log_end_offset: 4998,
+        lag: 4098,
+        consumer_id: 'consumer-1-7b1c',
+        client_id: 'consumer-1',
+      },
+    ]),
+    unknown_lags: [{ topic_name: 'orders', partition_id: 1, current_offset: 700 }],
+  },
   'GET /topics': list([topic('orders', 2), topic('__consumer_offsets', 50)]),
   'POST /topics': topic('orders', 2),
   'GET /topics/orders': topic('orders', 2),

@@ -174,4 +174,5 @@ export const FIXED_MIRRORS: Readonly<Record<string, unknown>> = {
   ),
   'GET /links/west/failover-report': { time_ms: FIXED_TIME_MS, data: [altered('orders', findings['failover'])] },
   'POST /links/west/mirrors:verify': FIXED_VERIFICATION,
+  'GET /links/west/verifications/v-1': FIXED_VERIFICATION,
 }

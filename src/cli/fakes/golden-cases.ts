@@ -79,6 +79,8 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
       'cutover --link west --quiet-period 30s --timeout 4s',
     ),
   ],
+  // Its JSON has the time of the run.
+  drill: [{ args: 'drill --link west', humanOnly: true }, ...read('drill --link west --sample 0')],
   'mirror history': read('mirror history orders --link west'),
   'mirror state-transition-error list': read('mirror state-transition-error list payments --link west'),
   explain: read('explain secret-orders --link west', 'explain orders --mirror --link west'),

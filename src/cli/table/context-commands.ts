@@ -19,7 +19,7 @@ export const CONTEXT_COMMANDS: readonly CommandRow[] = [
       { flags: '--password-stdin', text: 'store the password on standard input in a file that only you can read' },
       { flags: '--force', text: 'replace a context of this name' },
     ],
-    examples: ['context create east --url http://e:8090 --user me --password-env PW'],
+    examples: ['context create east --url https://e:8090 --user me --password-env PW'],
     load: async () => (await actions()).createContext,
   },
   {

@@ -44,6 +44,11 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     argument: '<link>',
     options: [
       ...ENDS,
+      {
+        flags: '--connection-from <link>',
+        text: 'copy the addresses, security settings and secrets of this link',
+        completes: 'links',
+      },
       ...SYNCS,
       config('link properties'),
       CONFIG_FILE,

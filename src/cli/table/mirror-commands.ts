@@ -21,6 +21,18 @@ const INCLUDE_PARTITIONS: OptionRow = {
   text: 'show the truncation offset of each partition',
 }
 
+const EXPORT_OPTIONS: readonly OptionRow[] = [
+  {
+    flags: '--export-dir <dir>',
+    text: 'with --recopy, the directory on this machine for the stranded records',
+    completes: 'files',
+  },
+  {
+    flags: '--export-history',
+    text: 'with --recopy, also export the old records that the other cluster does not have',
+  },
+]
+
 const DETAILS: OptionRow = {
   flags: '--details',
   text: 'show every partition, group and warning instead of the summary',
@@ -31,7 +43,7 @@ const EXAMPLES: Partial<Record<MirrorAction, readonly string[]>> = {
   failover: ['orders --link west --dry-run', '--pattern ".*" --link west --wait=10m'],
   'reverse-and-start-mirror': ['orders --link twin --wait'],
   'reverse-and-pause-mirror': ['orders --link twin --wait'],
-  'truncate-and-restore': ['orders --link twin --export-divergent'],
+  'truncate-and-restore': ['orders --link twin --export-divergent', 'orders --link twin --recopy --dry-run'],
 }
 
 function actionCommand(action: MirrorAction): CommandRow {
@@ -49,6 +61,7 @@ function actionCommand(action: MirrorAction): CommandRow {
       ...(action === 'truncate-and-restore' ? [INCLUDE_PARTITIONS] : []),
       ...(action === 'failover' ? [DETAILS] : []),
       ...own.map(({ field, summary }) => ({ flags: `--${field.replaceAll('_', '-')}`, text: summary })),
+      ...(action === 'truncate-and-restore' ? EXPORT_OPTIONS : []),
       ...(action === 'pause' || action === 'resume' ? [] : [FORCE, WAIT]),
     ],
     examples: (EXAMPLES[action] ?? ['orders --link west']).map(args => `${path} ${args}`),

@@ -1,6 +1,6 @@
 /** The rows of `lockstep top`: lags of mirrors, and rates between two samples. Pure; called by the command. */
 
-import { lagOf, mirrorHealthOf, partitionHealth } from '../../rest/schemas/health-text.ts'
+import { isCatchingUp, lagOf, mirrorHealthOf, partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 
 /** What a node said at a moment; `timeMs` is of a clock that only goes forward. */
@@ -18,6 +18,8 @@ export interface TopRow {
   readonly status: string
   /** Undefined if the link coordinator runs an earlier release. */
   readonly health?: string | undefined
+  /** The mirror is DEGRADED only because it has not caught up yet. */
+  readonly isCatchingUp?: boolean
   /** In records, of all partitions together; null = not known. */
   readonly lag: number | null
   readonly lagMs: number | null
@@ -29,8 +31,8 @@ export interface TopRow {
 }
 
 /** An active mirror that is not healthy shows its health instead. */
-export const shownStatus = ({ status, health = 'HEALTHY' }: TopRow): string =>
-  status === 'ACTIVE' && health !== 'HEALTHY' ? health : status
+export const shownStatus = ({ status, health = 'HEALTHY', isCatchingUp }: TopRow): string =>
+  status !== 'ACTIVE' || health === 'HEALTHY' ? status : isCatchingUp ? 'CATCHING UP' : health
 
 export const SORTS = ['lag', 'time', 'rate', 'name', 'status'] as const
 export type Sort = (typeof SORTS)[number]
@@ -67,6 +69,7 @@ function partRow(
     partitions: 1,
     status: part.partition_state === 'FAILED' ? 'FAILED' : mirror.mirror_status,
     health: partitionHealth(mirror, part.partition),
+    isCatchingUp: isCatchingUp(mirror.health_reasons, mirror.catch_up),
     lag: part.lag,
     lagMs: part.lag_ms,
     recordsPerSecond: rate(part.log_end_offset, old?.log_end_offset),
@@ -84,6 +87,7 @@ function wholeRow(mirror: MirrorData, parts: readonly TopRow[]): TopRow {
     partitions: mirror.num_partitions,
     status: mirror.mirror_status,
     health: mirrorHealthOf(mirror).health,
+    isCatchingUp: isCatchingUp(mirror.health_reasons, mirror.catch_up),
     lag: lagOf(mirror),
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,

@@ -20,7 +20,6 @@ import { type NameServices, placesOf } from './bootstrap-names.ts'
 import type { HostPort } from './bootstrap-servers.ts'
 import { BrokerGates } from './broker-gates.ts'
 import { ConnectTimeouts } from './connect-timeouts.ts'
-import { IdleConnections } from './idle-connections.ts'
 import type { ObservedRequest } from './observed-request.ts'
 import { Reachability } from './reachability.ts'
 import { type ConnectionPurpose, ReconnectBackoff } from './reconnect-backoff.ts'
@@ -54,9 +53,10 @@ const KNOWN_BROKERS_TRIED = 2
 
 /**
  * A broker handles one request of a connection at a time. Requests that it forwards to the controller therefore have
- * their own shared connections, or they would hold up all others while the controller is down.
+ * their own shared connections, or they would hold up all others while the controller is down. So have requests
+ * that wait for the replication of `__consumer_offsets`, and those that the mutation quota can throttle.
  */
-export type Lane = 'broker' | 'controller'
+export type Lane = 'broker' | 'controller' | 'replication' | 'mutation'
 
 /** Rejects with SourceError, or the reason of the caller's signal. Host names are resolved for every connection. */
 export class BrokerPool {
@@ -65,7 +65,12 @@ export class BrokerPool {
   readonly owner: 'link' | 'node'
   readonly #options: BrokerPoolOptions
   readonly #closing = new AbortController()
-  readonly #shared = { broker: new SharedConnections(), controller: new SharedConnections() }
+  readonly #shared = {
+    broker: new SharedConnections(),
+    controller: new SharedConnections(),
+    replication: new SharedConnections(),
+    mutation: new SharedConnections(),
+  }
   /** All open connections, shared or dedicated. */
   readonly #open = new Set<BrokerConnection>()
   /** Addresses that have responded before. A later failure there is an outage, not a wrong advertised listener. */
@@ -73,7 +78,6 @@ export class BrokerPool {
   readonly #reachability: Reachability
   readonly #security: SourceSecurity
   readonly #timeouts: ConnectTimeouts
-  readonly #idle: IdleConnections
   readonly #gates: BrokerGates
   readonly #backoff: ReconnectBackoff
   #brokers = new Map<number, SourceBroker>()
@@ -83,9 +87,8 @@ export class BrokerPool {
     this.owner = this.remote === 'source' ? 'link' : 'node'
     this.#options = options
     const { settings, secrets, clock, random } = options
-    const { connectTimeoutMs: initialMs, connectTimeoutMaxMs: maxMs, idleMsMax } = settings
+    const { connectTimeoutMs: initialMs, connectTimeoutMaxMs: maxMs } = settings
     this.#timeouts = new ConnectTimeouts({ initialMs, maxMs, random })
-    this.#idle = new IdleConnections({ clock, idleMsMax })
     this.#gates = options.gates ?? new BrokerGates(clock)
     this.#reachability = new Reachability(options, this.signal)
     this.#backoff = new ReconnectBackoff(options)
@@ -351,8 +354,8 @@ export class BrokerPool {
     attempt: ConnectionSecurity & { signal: AbortSignal; onAccepted: () => void },
   ): Promise<BrokerConnection> {
     const { settings, clock, dnsLookup, frames, onTransientError } = this.#options
-    const { clientId, linkName = clientId, requestTimeoutMs } = settings
-    const times = { connectTimeoutMs: this.#timeouts.timeoutMs(`${host}:${port}`), requestTimeoutMs }
+    const { clientId, linkName = clientId, requestTimeoutMs, idleMsMax } = settings
+    const times = { connectTimeoutMs: this.#timeouts.timeoutMs(`${host}:${port}`), requestTimeoutMs, idleMsMax }
     const { observe, apis } = this.#options
     const onResponse = observe && ((api: string, ms: number) => observe({ linkName, api, ms }))
     const sockets = { clock, dnsLookup, frames, onResponse, apis, dial: this.#options.dialFor?.(settings) }
@@ -363,7 +366,6 @@ export class BrokerPool {
       if (reason instanceof ConnectionError && reason.kind === 'timeout') this.#closeIdleTo(connection)
       if (reason) onTransientError?.()
     })
-    this.#idle.watch(connection)
     try {
       await this.#checkClusterId(connection, attempt.signal)
       return connection

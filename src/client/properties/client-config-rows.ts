@@ -1,5 +1,7 @@
 /** The properties of a Kafka client, one row each. Every link has them too, and its reference shows their texts. */
+
 import { type ConfigRow, enumRow, intRow, listRow, stringRow } from '../../core/config-rows.ts'
+import { IDLE_MS_MAX } from '../../core/idle-flows.ts'
 import { securityRows } from './security-config-rows.ts'
 
 export const ms = (initial: number, doc: string, min = 1) => intRow({ default: initial, min, doc })
@@ -51,10 +53,10 @@ export const connectionRows = {
       'If not set, 3 with AWS IAM and otherwise unlimited.',
   }),
   'connections.max.idle.ms': intRow({
-    default: 600_000,
+    default: IDLE_MS_MAX,
     min: -1,
     long: true,
-    doc: 'Idle connections are closed after this time; -1 keeps them open.',
+    doc: 'Idle connections are closed after this time; -1 keeps them open. Keep it below the idle timeout of any NAT or proxy on the path.',
   }),
   'socket.connection.setup.timeout.ms': longMs(10_000, 'Initial timeout for establishing a connection.'),
   'socket.connection.setup.timeout.max.ms': longMs(

@@ -125,12 +125,15 @@ test("the link's user name comes from its SASL properties, or else from its cert
   deepEqual(await security({ ...sasl, 'sasl.jaas.config': config }).userNames(), ['link'])
   const { key, certificate } = makeCertificate({
     name: [
-      ['O', 'Test'],
+      ['O', 'Test, Inc.'],
+      ['EMAIL', 'a@b'],
       ['CN', 'link'],
     ],
   })
   const tls = { 'ssl.keystore.type': 'PEM', 'ssl.keystore.key': key, 'ssl.keystore.certificate.chain': certificate }
-  deepEqual(await security({ 'security.protocol': 'SSL', ...tls }).userNames(), ['CN=link,O=Test'])
+  deepEqual(await security({ 'security.protocol': 'SSL', ...tls }).userNames(), [
+    'CN=link,1.2.840.113549.1.9.1=#0c03614062,O=Test\\, Inc.',
+  ])
   deepEqual(await security({}).userNames(), [])
 })
 

@@ -10,6 +10,7 @@ import { isSealed, type SecretBox, SecretBoxError } from '../../core/secret-box.
 import { SourceError } from '../../core/source-error.ts'
 import { AuthenticationAborted, type ClientMechanism } from '../../network/sasl/client-exchange.ts'
 import { type ClientTls, verifiesHost } from '../../network/tls/client-tls.ts'
+import { subjectOf } from '../../network/tls/distinguished-name.ts'
 import { loadTlsMaterial } from '../../network/tls/tls-material.ts'
 import type { SecurityTexts } from '../properties/client-settings.ts'
 import type { LinkAccess } from './link-access.ts'
@@ -80,7 +81,7 @@ export class SourceSecurity {
     const { tls, sasl } = await this.forConnection()
     if (!sasl) {
       const cert = tls?.options.cert
-      return typeof cert === 'string' ? [new X509Certificate(cert).subject.split('\n').reverse().join(',')] : []
+      return typeof cert === 'string' ? [subjectOf(new X509Certificate(cert).raw)] : []
     }
     const jaas = (await this.#resolve('sasl.', 'login')).texts['sasl.jaas.config']
     const options = jaas === undefined ? undefined : parseJaas(jaas).options

@@ -61,7 +61,7 @@ export class ActiveController {
    * What the leader that we are connected to takes of an API; undefined without one, or if it does not have the API.
    */
   servedVersions(apiKey: number): VersionRange | undefined {
-    return this.#leader?.connection.isOpen ? this.#leader.connection.brokerApis.get(apiKey) : undefined
+    return this.#leader?.connection.brokerApis.get(apiKey)
   }
 
   /**
@@ -101,6 +101,8 @@ export class ActiveController {
         if ('connection' in found) {
           if (this.#closing.signal.aborted) found.connection.close()
           this.#leader = found
+          // A connection that this node has closed as idle still shows which versions the controller serves.
+          void found.connection.closed.then(reason => reason && this.lost(found))
           return found
         }
         failures.push(`${address} is not the active controller`)

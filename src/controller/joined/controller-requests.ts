@@ -2,11 +2,13 @@
  * Sends commands to the active controller and asks again where that is safe; the joined Controller, the registration
  * and the checks before joining use it.
  */
+
 import type { Backoff } from '../../core/backoff.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf, OperationalError } from '../../core/errors.ts'
 import type { CallableApi } from '../../network/broker-connection.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
+import { briefWait, type OnThrottled } from '../../network/mutation-quota.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { VersionRange } from '../../protocol/schema/version-range.ts'
 import type { ActiveController, QuorumLeader } from './active-controller.ts'
@@ -19,6 +21,8 @@ export interface ControllerRequestOptions<R> {
   readonly repeatable: boolean
   /** What the request itself allows the controller to take, ms. */
   readonly waitMs?: number
+  /** True for a response after which the controller stops reading the connection. The next request opens another. */
+  readonly mutes?: (response: R) => boolean
 }
 
 export interface ControllerRequestsOptions {
@@ -74,6 +78,11 @@ export class ControllerRequests {
     return this.#options.active.servedVersions(apiKey)
   }
 
+  /** A brief wait for the mutation quota, which `close` ends. */
+  quotaWait(): OnThrottled {
+    return briefWait(this.#options.clock, this.#closing.signal)
+  }
+
   close(): void {
     this.#closing.abort()
     this.#options.active.close()
@@ -83,7 +92,7 @@ export class ControllerRequests {
   async #attempt<Q, R>(
     api: CallableApi<Q, R>,
     request: Q | ((version: number) => Q),
-    { codes, repeatable, waitMs = 0 }: ControllerRequestOptions<R>,
+    { codes, repeatable, waitMs = 0, mutes }: ControllerRequestOptions<R>,
   ): Promise<{ response: R; epoch: number } | OperationalError> {
     const { active, timeoutMs } = this.#options
     let leader: QuorumLeader
@@ -99,6 +108,7 @@ export class ControllerRequests {
       typeof request === 'function' && version !== undefined ? (request as (v: number) => Q)(version) : request
     try {
       const { response } = await leader.connection.send(api, value as Q, { timeoutMs: timeoutMs + waitMs })
+      if (mutes?.(response)) active.lost(leader)
       if (!codes(response).includes(ErrorCode.NOT_CONTROLLER)) return { response, epoch: leader.epoch }
       active.lost(leader)
       return joinedError('CONTROLLER_UNREACHABLE', { tried: ['the controller is not the active controller'] })

@@ -134,7 +134,7 @@ test('after a partial success, CreateTopics is repeated only for the topics that
   const image = joinedImage({ brokers: brokers.map(each => ({ ...each, cordonedLogDirs: [] })) })
   const options = {
     observer: { image, reached: async () => {} },
-    controllerRequests: { send: sendHeartbeat },
+    controllerRequests: { send: sendHeartbeat, quotaWait: () => async () => false },
   } as unknown as JoinedControllerOptions
   const controller = new JoinedController({
     ...options,

@@ -1,5 +1,5 @@
 /** Commands that are forwarded to a quorum in memory: what is asked, when they resolve, what is asked again. */
-import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, match, rejects, strictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { topicByName } from '../../metadata/metadata-image.ts'
@@ -27,6 +27,7 @@ async function joined(t: TestContext, { controllers = 1, epoch = 4 } = {}) {
   const controller = new JoinedController({
     observer,
     controllerRequests: controllerRequestsOf(t, quorum, 2000),
+    mutationRequests: controllerRequestsOf(t, quorum, 2000),
     broker: () => ({ id: 1001, epoch }),
   })
   return { quorum, controller }
@@ -160,4 +161,33 @@ test('after closing, commands are refused and those under way are given up', asy
   await controller.close()
   await rejects(controller.createTopics([mirror], { validateOnly: false }), /shutting down/)
   await waiting
+})
+
+test('only the throttled topics are sent again, and a long throttle is returned with the name of the quota', async t => {
+  const { quorum, controller } = await joined(t)
+  const requests: string[] = []
+  let throttleTimeMs = 1
+  quorum.commands.set(19, ({ body, apiVersion }) => {
+    const names = CreateTopicsRequest.decode(body, apiVersion).topics.map(({ name }) => name)
+    requests.push(names.join())
+    const topics = names.map((name, index) => ({
+      name,
+      errorCode: index === 0 ? ErrorCode.NONE : ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+      errorMessage: null,
+    }))
+    return CreateTopicsResponse.encode({ throttleTimeMs, topics }, apiVersion)
+  })
+  const topics = ['a', 'b'].map(name => ({ ...mirror, name }))
+  const created = await controller.createTopics(topics, { validateOnly: false })
+  deepStrictEqual(
+    [created.map(({ errorCode }) => errorCode), requests],
+    [
+      [0, 0],
+      ['a,b', 'b'],
+    ],
+  )
+  throttleTimeMs = 600_000
+  const [, refused] = await controller.createTopics(topics, { validateOnly: false })
+  match(refused?.errorMessage ?? '', /controller_mutation_rate/)
+  strictEqual(refused?.throttleTimeMs, 600_000)
 })

@@ -3,6 +3,7 @@
  * image shows what they changed. Made by the node at start.
  */
 
+import { SerialQueue } from '../../core/serial-queue.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
   ApiError,
@@ -10,6 +11,7 @@ import type {
   ConfigOperation,
   Controller,
   CreatedTopic,
+  CreationOptions,
   DeletedTopic,
   ImageSubscriber,
   IsrChange,
@@ -20,6 +22,7 @@ import type {
 import { type ConfigResource, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
 import { explained, type NeededPermission } from '../../metadata/missing-permission.ts'
 import type { CallableApi } from '../../network/broker-connection.ts'
+import { isThrottled, mutesConnection, outlastThrottle, withThrottle } from '../../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi } from '../../protocol/messages/20-delete-topics.ts'
@@ -41,10 +44,21 @@ export interface JoinedControllerOptions {
   readonly observer: MetadataObserver
   /** Its own client of the quorum. Closed with the controller. */
   readonly controllerRequests: ControllerRequests
+  /**
+   * A second client, for the requests that the mutation quota can throttle. On the first, a throttle would also hold up
+   * ISR changes and failovers. Closed with the controller. Default: `controllerRequests`.
+   */
+  readonly mutationRequests?: ControllerRequests
   /** Absent: whatever the controller refuses is the answer. */
   readonly cordonLift?: Pick<CordonLift, 'around'>
   /** Of the membership; both change. */
   readonly broker: () => { readonly id: number; readonly epoch: number }
+}
+
+/** A topic of a request, or its result. */
+interface Named {
+  readonly name: string | null
+  readonly topicId?: string
 }
 
 const OPERATIONS: Readonly<Record<ConfigOperation, number>> = { set: 0, delete: 1, append: 2, subtract: 3 }
@@ -59,9 +73,13 @@ export class JoinedController implements Controller {
   readonly cluster: JoinedClusterCommands
   readonly #options: JoinedControllerOptions
   readonly #forwarding: Forwarding
+  readonly #mutationRequests: ControllerRequests
+  /** Mutations take turns, so that none is sent behind one that gets throttled. */
+  readonly #mutations = new SerialQueue()
 
   constructor(options: JoinedControllerOptions) {
     this.#options = options
+    this.#mutationRequests = options.mutationRequests ?? options.controllerRequests
     this.#forwarding = new Forwarding(options)
     this.acls = joinedAclCommands(this.#forwarding)
     this.quotas = joinedQuotaCommands(this.#forwarding)
@@ -77,10 +95,7 @@ export class JoinedController implements Controller {
     return this.#options.observer.subscribe(subscriber)
   }
 
-  async createTopics(
-    topics: readonly NewTopic[],
-    { validateOnly }: { readonly validateOnly: boolean },
-  ): Promise<CreatedTopic[]> {
+  async createTopics(topics: readonly NewTopic[], options: CreationOptions): Promise<CreatedTopic[]> {
     const requested = topics.map(({ name, partitions: numPartitions, replicationFactor, assignments, configs }) => ({
       name,
       numPartitions,
@@ -92,9 +107,9 @@ export class JoinedController implements Controller {
       configs: [...configs].map(([name, value]) => ({ name, value })),
     }))
     const brokerIds = topics.flatMap(({ assignments }) => [...assignments.values()].flat())
-    const results = await this.#assign(CreateTopicsApi, requested, {
+    const results = await this.#mutate(CreateTopicsApi, requested, {
+      ...options,
       brokerIds,
-      validateOnly,
       resultsOf: ({ topics }) => topics,
     })
     return results.map(({ name, topicId, numPartitions: partitions, replicationFactor, configs, ...result }) => ({
@@ -110,11 +125,14 @@ export class JoinedController implements Controller {
   async deleteTopics(
     topics: readonly { readonly name: string | null; readonly topicId: Uuid }[],
   ): Promise<DeletedTopic[]> {
-    const { responses } = await this.#forwarding.change(
-      DeleteTopicsApi,
-      { topics: [...topics], timeoutMs: COMMAND_MS },
-      { codes: ({ responses }) => codesOf(responses), repeatable: false },
-    )
+    // The result for a topic that was requested by id has its name too.
+    const ids = new Set<string>(topics.flatMap(({ name, topicId }) => (name === null ? topicId : [])))
+    const responses = await this.#mutate(DeleteTopicsApi, topics, {
+      brokerIds: [],
+      validateOnly: false,
+      resultsOf: ({ responses }) => responses,
+      keyOf: ({ name, topicId = '' }) => (ids.has(topicId) ? topicId : name),
+    })
     return responses.map(result =>
       explained(result, { operation: 'DELETE', resource: 'TOPIC', name: result.name ?? result.topicId }),
     )
@@ -146,7 +164,7 @@ export class JoinedController implements Controller {
 
   async createPartitions(
     topics: readonly PartitionGrowth[],
-    { validateOnly }: { readonly validateOnly: boolean },
+    options: CreationOptions,
   ): Promise<(ApiError & { readonly name: string })[]> {
     const requested = topics.map(({ name, newCount: count, assignments }) => ({
       name,
@@ -154,49 +172,59 @@ export class JoinedController implements Controller {
       assignments: assignments?.map(brokerIds => ({ brokerIds: [...brokerIds] })) ?? null,
     }))
     const brokerIds = topics.flatMap(({ assignments }) => assignments?.flat() ?? [])
-    const results = await this.#assign(CreatePartitionsApi, requested, {
+    const results = await this.#mutate(CreatePartitionsApi, requested, {
+      ...options,
       brokerIds,
-      validateOnly,
       resultsOf: ({ results }) => results,
     })
     return results.map(result => explained(result, { operation: 'ALTER', resource: 'TOPIC', name: result.name }))
   }
 
-  /**
-   * A request that assigns replicas can succeed in part, so a retry names only the topics that a cordon has rejected.
-   */
-  async #assign<Topic extends { readonly name: string }, Response, Result extends ApiError & { readonly name: string }>(
+  /** A request can succeed in part, so a retry names only the topics that a cordon or the quota has rejected. */
+  async #mutate<
+    Topic extends Named,
+    Response extends { readonly throttleTimeMs: number },
+    Result extends ApiError & Named,
+  >(
     api: CallableApi<{ topics: NoInfer<Topic>[]; timeoutMs: number; validateOnly: boolean }, Response>,
     topics: readonly Topic[],
-    options: {
+    options: CreationOptions & {
       brokerIds: readonly number[]
-      validateOnly: boolean
       resultsOf: (response: Response) => readonly Result[]
+      keyOf?: (topic: Named) => string | null
     },
   ): Promise<Result[]> {
-    const { brokerIds, validateOnly, resultsOf } = options
-    const { controllerRequests, observer, cordonLift } = this.#options
-    const results = new Map<string, Result>()
+    const { brokerIds, validateOnly, returnsThrottle, keyOf = ({ name }: Named) => name } = options
+    const { observer, cordonLift } = this.#options
+    const resultsOf = (response: Response): Result[] =>
+      withThrottle(options.resultsOf(response), response.throttleTimeMs)
+    const results = new Map<string | null, Result>()
     const send = async (): Promise<number> => {
-      const pending = topics.filter(({ name }) => {
-        const result = results.get(name)
-        return !result || isCordonRejection(result)
+      const pending = topics.filter(topic => {
+        const result = results.get(keyOf(topic))
+        return !result || isCordonRejection(result) || isThrottled(result)
       })
-      const { response, epoch } = await controllerRequests.send(
-        api,
-        { topics: pending, timeoutMs: COMMAND_MS, validateOnly },
-        {
-          codes: response => codesOf(resultsOf(response)),
-          repeatable: validateOnly,
-          waitMs: validateOnly ? 0 : COMMAND_MS,
-        },
+      const { response, epoch } = await this.#mutations.run(() =>
+        this.#mutationRequests.send(
+          api,
+          { topics: pending, timeoutMs: COMMAND_MS, validateOnly },
+          {
+            codes: response => codesOf(resultsOf(response)),
+            mutes: response => mutesConnection(resultsOf(response)),
+            repeatable: validateOnly,
+            waitMs: validateOnly ? 0 : COMMAND_MS,
+          },
+        ),
       )
-      for (const result of resultsOf(response)) results.set(result.name, result)
+      for (const result of resultsOf(response)) results.set(keyOf(result), result)
       return epoch
     }
-    const epoch = await (cordonLift?.around(send, { brokerIds, errorsOf: () => [...results.values()] }) ?? send())
-    if (!validateOnly) await observer.reached(epoch)
-    return [...results.values()]
+    const attempt = async (): Promise<Result[]> => {
+      const epoch = await (cordonLift?.around(send, { brokerIds, errorsOf: () => [...results.values()] }) ?? send())
+      if (!validateOnly) await observer.reached(epoch)
+      return [...results.values()]
+    }
+    return await outlastThrottle(attempt, returnsThrottle ? undefined : this.#mutationRequests.quotaWait())
   }
 
   /** Compare-and-set: what was carried out already is refused the second time, and the image says which it was. */
@@ -241,6 +269,7 @@ export class JoinedController implements Controller {
 
   async close(): Promise<void> {
     this.#options.controllerRequests.close()
+    this.#mutationRequests.close()
     await this.#options.observer.close()
   }
 
@@ -262,4 +291,8 @@ function configPermission(type: number): Pick<NeededPermission, 'resource'> {
 const codesOf = (responses: readonly { readonly errorCode: number }[]): number[] =>
   responses.map(({ errorCode }) => errorCode)
 
-const errorOf = ({ errorCode, errorMessage }: ApiError): ApiError => ({ errorCode, errorMessage })
+const errorOf = ({ errorCode, errorMessage, throttleTimeMs }: ApiError): ApiError => ({
+  errorCode,
+  errorMessage,
+  ...(throttleTimeMs !== undefined && { throttleTimeMs }),
+})

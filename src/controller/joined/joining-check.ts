@@ -6,13 +6,16 @@
 import { type Finding, finding, findingsOf } from '../../core/findings.ts'
 import { FIRST_ACL_WARNING } from '../../core/first-acl-warning.ts'
 import { AclOperation, type AclOperationName } from '../../metadata/authorizer.ts'
+import { hasKafka3Broker } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { missingPermission } from '../../metadata/missing-permission.ts'
+import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
 import { type JoiningBroker, joiningProblems, rackFor } from './broker-registration.ts'
 import type { ControllerRequests } from './controller-requests.ts'
 import { type NodeIdClaim, nodeIdProblem, voterProblem } from './node-id.ts'
+import { placementToolFindings } from './placement-tools.ts'
 
 /** DescribeCluster of the controllers, from version 1 on (KIP-919). */
 const CONTROLLERS = 2
@@ -27,8 +30,11 @@ const DIRECTORIES_LEVEL = 17
 const TRIED_LEVEL = 21
 const CORDON_LEVEL = 30
 
-/** Coordinators live where these topics' leaders are: made before we join, none of them comes here. */
-const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state']
+export const OLD_MESSAGE_FORMATS =
+  'the brokers of Kafka 3 convert records for clients of the message formats v0 and v1 (Fetch versions 0 to 3, and ' +
+  'Produce versions 0 to 2), but a node does not. Such a client cannot use a mirror until its promote or failover. ' +
+  'Upgrade it, or configure it for Kafka 0.11 or later. To find such clients, look for these versions in the ' +
+  "brokers' metric kafka.network:type=RequestMetrics,name=RequestsPerSec"
 
 /** The image is that of the cluster. `clusterId` is undefined if the controllers do not report it. Rejects as `ControllerRequests.ask`. */
 export async function checkJoining(
@@ -51,7 +57,9 @@ export async function checkJoining(
   const findings = [
     ...findingsOf('INFO', 'cluster', facts),
     ...permissions.findings,
-    ...findingsOf('WARNING', 'cluster', [...versionWarnings(level), ...placementWarnings(image, level)]),
+    ...findingsOf('WARNING', 'cluster', [...versionWarnings(level), ...placementWarnings(image)]),
+    ...findingsOf('WARNING', 'old clients', hasKafka3Broker(image) ? [OLD_MESSAGE_FORMATS] : []),
+    ...placementToolFindings([...image.topicIds.keys()]),
     ...findingsOf('FAILED', 'cluster', [versionProblems(level), idProblem, joiningProblems(image, node)].flat()),
   ]
   return { findings, clusterId: permissions.clusterId }
@@ -101,11 +109,11 @@ const versionWarnings = (level: number): string[] =>
     ? [`metadata.version ${level} is below ${TRIED_LEVEL} (Kafka 3.9), the oldest tested version`]
     : []
 
-function placementWarnings(image: MetadataImage, level: number): string[] {
-  const missing = INTERNAL_TOPICS.filter(name => !image.topicIds.has(name))
-  if (level >= CORDON_LEVEL || missing.length === 0) return []
+function placementWarnings(image: MetadataImage): string[] {
+  const missing = missingInternalTopics(image)
+  if (missing.length === 0) return []
   return [
     `below metadata.version ${CORDON_LEVEL} (Kafka 4.3), Kafka also places new replicas on this node until ` +
-      `Lockstep moves them; create ${missing.join(', ')} before this node joins`,
+      `Lockstep moves them; the node asks the brokers to create ${missing.join(', ')} before it joins`,
   ]
 }

@@ -4,7 +4,7 @@
  */
 import type { Controller } from '../../metadata/controller-port.ts'
 import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { CoordinatorError } from './coordinator-error.ts'
 
 export interface InternalTopic {
@@ -63,6 +63,6 @@ export async function ensureInternalTopic(
   if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
   throw new CoordinatorError(
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
-    `${name} could not be created: ${errorMessage ?? errorCode}`,
+    `${name} could not be created: ${errorMessage ?? errorName(errorCode)}`,
   )
 }

@@ -11,6 +11,7 @@ import type { Random } from '../../core/random.ts'
 import { isRepartitionTopic } from '../../core/repartition-topics.ts'
 import { SourceError } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { coded, type Warning } from '../../core/warnings.ts'
 import {
   type AccessFacts,
   type DestinationAdapter,
@@ -34,6 +35,7 @@ import { StateBrokers } from './cache/state-brokers.ts'
 import { type TopicPermissions, topicPermissions } from './cache/topic-permissions.ts'
 import { ChangesInFlight, type SendChange } from './changes-in-flight.ts'
 import { clientGroups } from './client-groups.ts'
+import { ClientTakeover } from './client-takeover.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
@@ -149,6 +151,14 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       (await appender.visibleFillers(topicId, partition)) === undefined,
   })
   const searches = new SearchWatch(appender, clock)
+  const takeover = new ClientTakeover({
+    client,
+    cache,
+    fence,
+    appender,
+    missingAccess: topic => missingAccess(parts, topic),
+    clock,
+  })
 
   const listeners = new Set<() => void>()
   const onTopicsChanged = (): void => {
@@ -200,8 +210,14 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     deletions: appender.deletions,
     handOver: clientHandOver({ cache, appender, calls, fence, releaseFault: releaseCheck(parts) }),
     fence,
+    takeover,
+    reverseLimits: () => takeover.reverseLimits(),
     // A cluster that does not respond shows in `conditions`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
+    async refreshTopicConfigs(topicId) {
+      const topic = cache.topicById(topicId)
+      if (topic) await cache.configs.load(topic)
+    },
     conditions(mirror) {
       const ofCluster = [
         ...condition('STALE_METADATA', cache.staleReason()),
@@ -272,6 +288,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
     refresh: topicId => cache.refresh(topicId),
     idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,
+    denialOf: topicId => fence.acls.denialOf(cache.topicById(topicId)?.name ?? ''),
     reloadConfigs: async topicId => await cache.configs.load(cache.requireTopic(topicId)),
     async suspendCompaction(topicId, partition) {
       const topic = cache.requireTopic(topicId)
@@ -321,16 +338,27 @@ function releaseBlocker({ fence }: Parts, topic: string): string | undefined {
   return `${NOT_REMOVABLE} ${missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })}`
 }
 
-async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<string[]> {
-  const { client, cache, fence, appender, missingOn } = parts
+/** Why the nodes could not write a mirror of this name, each with its remedy. */
+async function missingAccess({ fence: { acls }, missingOn }: Parts, topic: string): Promise<string[]> {
+  const denial = acls.denialOf(topic, { isPlanned: true })
+  // A DENY does not stop a super user.
+  if (denial !== undefined && (await missingOn(topic, ['WRITE'])).length > 0) return [denial]
+  if (acls.grantsItself) return []
+  const isBlocked = acls.replacesWriteBlock(topic)
+  return await missingOn(
+    topic,
+    MIRROR_OPERATIONS.filter(operation => operation !== 'WRITE' || !isBlocked),
+  )
+}
+
+async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<Warning[]> {
+  const { client, cache, fence, appender } = parts
   const { topic, configs, source } = mirror
   await fence.acls.prepare()
   const unfenced = fence.weakness(topic)
-  const missing = fence.acls.grantsItself ? [] : await missingOn(topic, MIRROR_OPERATIONS)
-  const warnings = [
-    ...missing.map(cause => `Mirroring "${topic}" can stall, because ${cause}`),
-    ...(unfenced === undefined ? [] : [unfenced]),
-  ]
+  const missing = await missingAccess(parts, topic)
+  const stalls = missing.map(cause => `Mirroring "${topic}" can stall, because ${cause}`)
+  const warnings = coded('MIRROR_PREVIEW', ...stalls, unfenced)
   if (!source) return warnings
   const copy = {
     topic,
@@ -348,5 +376,5 @@ async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<strin
     fillOffsetsPerSecond: appender.fillOffsetsPerSecond ?? FILL_OFFSETS_PER_SECOND,
     markersPerSecond: appender.markersPerSecond ?? MARKERS_PER_SECOND,
   })
-  return statement.length === 0 ? warnings : [statement.join(' '), ...warnings]
+  return [...statement, ...warnings]
 }

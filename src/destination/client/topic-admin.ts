@@ -1,12 +1,15 @@
 /** Creates and grows the mirror topics of client mode. */
+
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { messageOf } from '../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
-import type { CreateTopicResult } from '../../link/ports/index.ts'
+import type { CreateTopicOptions, CreateTopicResult } from '../../link/ports/index.ts'
 import type { ApiError } from '../../metadata/api-error.ts'
+import { briefWait, outlastThrottle } from '../../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { creationFailures } from '../cluster-destination.ts'
 import { requireSuccess } from '../controller-batches.ts'
+import { smallValidations } from '../small-validations.ts'
 import { type TopicRequest, topicCreations, topicGrowths } from './cache/admin-requests.ts'
 import type { ClusterCache } from './cache/cluster-cache.ts'
 import type { ClientFence } from './fence/client-fence.ts'
@@ -21,6 +24,7 @@ interface FailedValidation {
 }
 
 export class TopicAdmin {
+  readonly #client: KafkaClient
   readonly #cache: ClusterCache
   readonly #fence: ClientFence
   readonly #term: () => number | undefined
@@ -29,6 +33,7 @@ export class TopicAdmin {
   readonly #grow: ReturnType<typeof topicGrowths>
 
   constructor(client: KafkaClient, cache: ClusterCache, fence: ClientFence, term: () => number | undefined) {
+    this.#client = client
     this.#term = term
     this.#cache = cache
     this.#fence = fence
@@ -40,7 +45,8 @@ export class TopicAdmin {
     this.#grow = topicGrowths(client)
   }
 
-  async create(request: TopicRequest, { validateOnly }: { validateOnly: boolean }): Promise<CreateTopicResult> {
+  async create(request: TopicRequest, options: CreateTopicOptions): Promise<CreateTopicResult> {
+    const { validateOnly, onThrottled = briefWait(this.#client.options.clock, this.#client.pool.signal) } = options
     const { name, partitions } = request
     const { acls } = this.#fence
     const predecessor = this.#cache.topics.byName(name)
@@ -48,13 +54,14 @@ export class TopicAdmin {
     // Only an earlier attempt fences a name. It may have created the topic, or its request may still arrive.
     const isRepeated = !validateOnly && acls.isFenced(name)
     // The cache may lack a new topic of this name, whose producers the fence would interrupt.
-    const fenced = await this.#validated(request)
+    const fenced = await this.#validated(request, validateOnly)
     if ('failure' in fenced) return isRepeated ? await this.#ofRepeatedAttempt(name, fenced) : fenced.failure
     if (validateOnly) return { ok: true, topic: { name, topicId: ZERO_UUID, partitions } }
     if (predecessor) this.#cache.topics.remove(predecessor)
     try {
       // The ACLs come first, so that clients can never write to the topic.
       await acls.guard(name)
+      await acls.replaceWriteBlock(name)
     } catch (error) {
       const message = messageOf(error)
       const mayExist = term !== this.#term() || (isRepeated && !(error instanceof AclsRefused))
@@ -62,7 +69,7 @@ export class TopicAdmin {
       await acls.release(name)
       return { ok: false, reason: 'failed', message }
     }
-    const failure = await this.#create(fenced).then(
+    const failure = await outlastThrottle(() => this.#create(fenced), onThrottled).then(
       result => (result.errorCode === ErrorCode.NONE ? undefined : failureOf(result)),
       (error): Failure => ({ ok: false, reason: 'unknown', message: messageOf(error) }),
     )
@@ -72,6 +79,7 @@ export class TopicAdmin {
     return failure ?? (await this.#learn(fenced))
   }
 
+  /** Does not wait for the mutation quota, because a stop waits for this call. The partition sync retries. */
   async grow(topicId: Uuid, count: number): Promise<void> {
     const { name, partitions } = this.#cache.requireTopic(topicId)
     if (partitions >= count) return
@@ -84,18 +92,22 @@ export class TopicAdmin {
     throw new Error(`${failure}: no broker shows them yet`)
   }
 
-  /** The request with the fence's configs, as far as the cluster accepts them. */
-  async #validated(request: TopicRequest): Promise<TopicRequest | FailedValidation> {
+  /** The request with the fence's configs, as far as the cluster accepts them. A dry run checks its size too. */
+  async #validated(request: TopicRequest, isDryRun: boolean): Promise<TopicRequest | FailedValidation> {
+    const validate = smallValidations(request.partitions)
     let last: ApiError | undefined
     try {
       const found = await this.#fence.configs.configsOf(request.configs, async configs => {
         last = undefined
-        last = await this.#validate({ ...request, configs })
+        last = await validate(partitions => this.#validate({ ...request, partitions, configs }))
         return last
       })
-      return 'refusal' in found
-        ? { failure: failureOf(found.refusal), hasResponse: true }
-        : { ...request, configs: found.configs }
+      if ('refusal' in found) return { failure: failureOf(found.refusal), hasResponse: true }
+      const fenced = { ...request, configs: found.configs }
+      if (!isDryRun || request.partitions === 1) return fenced
+      last = undefined
+      last = await this.#validate(fenced)
+      return last.errorCode === ErrorCode.NONE ? fenced : { failure: failureOf(last), hasResponse: true }
     } catch (error) {
       const failure: Failure = last ? failureOf(last) : { ok: false, reason: 'failed', message: messageOf(error) }
       return { failure, hasResponse: last !== undefined }

@@ -41,6 +41,18 @@ function prepare(
 }
 
 const cases: Record<string, (fixture: Fixture) => Promise<void>> = {
+  async 'deletes a replaced topic only at its recorded ends'({ destination, topicId }) {
+    const remove = (presentEnds: number[]) =>
+      destination.takeover.removeReplaced(
+        { name: 'orders', topicId },
+        { reason: 'replaced', recordedEnds: [5], presentEnds },
+      )
+    await rejects(remove([6]), /the evidence does not permit it/)
+    ok(destination.topicById(topicId))
+    await remove([5])
+    equal(destination.topicById(topicId), undefined)
+  },
+
   async 'shows a topic once it is created, and creates it only once'({ destination }) {
     let changes = 0
     destination.onTopicsChanged(() => changes++)
@@ -132,9 +144,9 @@ const abilities: Record<string, (fixture: Fixture) => Promise<void>> = {
     deepEqual([log.state().logEndOffset, log.openTransactions()], [3, []])
   },
 
-  async takeover({ destination: { takeover }, topicId, log }) {
-    await takeover?.takeOver(topicId)
-    deepEqual([await takeover?.appendAbortMarkers(topicId, 0), await takeover?.appendAbortMarkers(topicId, 0)], [1, 0])
+  async markers({ destination: { takeover }, topicId, log }) {
+    await takeover.takeOver(topicId)
+    deepEqual([await takeover.appendAbortMarkers(topicId, 0), await takeover.appendAbortMarkers(topicId, 0)], [1, 0])
     equal((await log.refresh()).logEndOffset, 6)
   },
 
@@ -152,7 +164,7 @@ const abilities: Record<string, (fixture: Fixture) => Promise<void>> = {
  */
 export function destinationContract(
   name: string,
-  has: readonly ('truncate' | 'takeover' | 'fence')[],
+  has: readonly ('truncate' | 'markers' | 'fence')[],
   start: (t: TestContext) => Promise<DestinationAdapter>,
 ): void {
   const all = { ...cases, ...Object.fromEntries(has.map(ability => [`supports ${ability}`, abilities[ability]])) }
@@ -160,7 +172,9 @@ export function destinationContract(
     test(`${name} ${behavior}`, async t => {
       const destination = await start(t)
       const { appender, takeover, fence } = destination
-      const present = Object.entries({ truncate: appender.truncate, takeover, fence }).filter(([, port]) => port)
+      const present = Object.entries({ truncate: appender.truncate, markers: !takeover.adoption, fence }).filter(
+        ([, port]) => port,
+      )
       deepEqual(new Set(present.map(([ability]) => ability)), new Set(has))
       const created = await destination.createTopic(topic('orders'), { validateOnly: false })
       ok(created.ok)

@@ -9,9 +9,9 @@ import { TopicWriter } from './topic-writer.ts'
 const records = [{ key: Buffer.from('k'), value: Buffer.from('v') }]
 
 /** To a topic whose leader, broker 2, gives that answer. */
-function writerTo(result: { readonly errorCode: number; readonly errorMessage?: string | null }) {
+function writerTo(result: { readonly errorCode: number; readonly recordErrors?: readonly object[] }) {
   const requested: number[] = []
-  const response = { responses: [{ partitionResponses: [{ errorMessage: null, ...result }] }] }
+  const response = { responses: [{ partitionResponses: [{ errorMessage: null, recordErrors: [], ...result }] }] }
   const connection = { versionFor: () => 9, send: async () => ({ response }) }
   const brokers = {
     to: async (broker: number) => {
@@ -40,4 +40,17 @@ test('a right that is missing is named, with the command that grants it', async 
 test('another refusal is told as it is', async () => {
   const { writer } = writerTo({ errorCode: ErrorCode.NOT_ENOUGH_REPLICAS })
   await rejects(writer.append(records), /__lockstep_status cannot be written: NOT_ENOUGH_REPLICAS/)
+})
+
+test('a refused timestamp names the clock, and its direction if the broker reports its range', async () => {
+  const append = (...ranges: string[]) => {
+    const recordErrors = ranges.map(range => ({ batchIndexErrorMessage: `The timestamp should be within [${range}]` }))
+    return writerTo({ errorCode: ErrorCode.INVALID_TIMESTAMP, recordErrors }).writer.append(records)
+  }
+  await rejects(
+    append('-9223372036854775807, -3600000'),
+    /clock \(1970-01-01T00:00:00.000Z\) is ahead of the broker's by 3600 s more than message.timestamp.after.max.ms.*NTP/,
+  )
+  await rejects(append('60000, 90000'), /is behind the broker's by 60 s more than message.timestamp.before.max.ms/)
+  await rejects(append(), /the node's clock .* differs from the broker's.*NTP/)
 })

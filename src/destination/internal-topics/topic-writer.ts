@@ -1,6 +1,7 @@
 /** Produces to an internal topic with acks=all: proposals to the link coordinator, and the status that it publishes. */
 
 import type { Connections } from '../../client/shared-requests.ts'
+import { clockRefusal } from '../../client/wrong-clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { StateRecord } from '../../link/ports/index.ts'
 import { isRefusal, missingPermission } from '../../metadata/missing-permission.ts'
@@ -48,7 +49,7 @@ export class TopicWriter {
     if (errorCode === ErrorCode.NONE) return
     const why = isRefusal(errorCode)
       ? missingPermission({ operation: 'WRITE', resource: 'TOPIC', name: topic.name })
-      : messageOf(errorMessage ?? errorName(errorCode))
+      : (clockRefusal(result, timestamp) ?? messageOf(errorMessage ?? errorName(errorCode)))
     throw new Error(`${topic.name} cannot be written: ${why}`)
   }
 }

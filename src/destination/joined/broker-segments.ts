@@ -32,7 +32,7 @@ export class BrokerSegments implements FollowerSegments {
   readonly #options: BrokerSegmentsOptions
   readonly #alter: AlterTopicConfigs
   #cache:
-    | { configs: MetadataImage['configs']; file: ReadonlyMap<string, string>; bytes: Map<string, number> }
+    | { configs: MetadataImage['configs']; file: ReadonlyMap<string, string>; bytes: Map<string, Map<number, number>> }
     | undefined
   /** What each broker has reported for a topic whose limit was raised. */
   readonly #reported = new Map<string, { bytes: number; isPending: boolean }>()
@@ -87,10 +87,10 @@ export class BrokerSegments implements FollowerSegments {
     const file = this.#options.brokerFile()
     if (this.#cache?.configs !== image.configs || this.#cache.file !== file)
       this.#cache = { configs: image.configs, file, bytes: new Map() }
-    const key = `${brokerId} ${topic}`
-    const bytes =
-      this.#cache.bytes.get(key) ?? topicSettings(configLayers(image, { brokerId, file, topic })).segmentBytes
-    this.#cache.bytes.set(key, bytes)
+    const known = this.#cache.bytes.get(topic)?.get(brokerId)
+    if (known !== undefined) return known
+    const bytes = topicSettings(configLayers(image, { brokerId, file, topic })).segmentBytes
+    this.#cache.bytes.set(topic, (this.#cache.bytes.get(topic) ?? new Map()).set(brokerId, bytes))
     return bytes
   }
 }

@@ -114,3 +114,18 @@ test('a topic stays guarded if the response to its creation is lost', async () =
   const result = await destination.createTopic(topic, { validateOnly: false })
   deepStrictEqual([result.ok || result.reason, guarded], ['unknown', ['late']])
 })
+
+test('a throttled creation keeps its fence, and validates one partition once', async () => {
+  const { destination, controller, guarded } = fixture({ nodes: [1001] })
+  const { createTopics } = controller
+  const requests: string[] = []
+  let throttles = 2
+  controller.createTopics = async (topics, options) => {
+    requests.push(options.validateOnly ? `validate ${topics[0]?.partitions}` : `create ${topics[0]?.assignments.size}`)
+    const errorCode = !options.validateOnly && throttles-- > 0 ? ErrorCode.THROTTLING_QUOTA_EXCEEDED : ErrorCode.NONE
+    return (await createTopics(topics, options)).map(result => ({ ...result, errorCode }))
+  }
+  const options = { validateOnly: false, onThrottled: async () => true }
+  ok((await destination.createTopic({ ...request, partitions: 60 }, options)).ok)
+  deepStrictEqual([requests, guarded], [['validate 1', 'create 60', 'create 60', 'create 60'], ['t']])
+})

@@ -9,6 +9,7 @@ import { type Condition, condition } from '../../core/health-reasons.ts'
 import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
+  CreateTopicOptions,
   CreateTopicResult,
   Destination,
   DestinationAdapter,
@@ -26,8 +27,9 @@ import {
   placeGrowth,
   placeMirror,
 } from '../../metadata/placement/mirror-placement.ts'
+import { asValidation, outlastThrottle } from '../../network/mutation-quota.ts'
 import { hasProducerState } from '../../protocol/batches/reset-marker.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { explainFenceRefusal } from '../accepted-configs.ts'
 import { type Assignments, ClusterDestination, type ClusterDestinationOptions } from '../cluster-destination.ts'
 import { type ListedKind, listGroupIds } from '../groups/group-listing.ts'
@@ -35,6 +37,7 @@ import type { GroupRequests } from '../groups/group-requests.ts'
 import type { LogReclaim } from '../mirror-log.ts'
 import { producerHandOver } from '../producer-hand-over.ts'
 import type { KafkaLog, LockstepLog } from '../producer-logs.ts'
+import { smallValidations } from '../small-validations.ts'
 import type { JoinedFence } from './joined-fence.ts'
 import { type JoinedReplication, joinedReplication } from './joined-replication.ts'
 import { joinedView } from './joined-view.ts'
@@ -71,6 +74,9 @@ export class JoinedDestination extends ClusterDestination implements Destination
     return topics.map(wanted => placeMirror(image, { ...wanted, leads }))
   })
 
+  /** The controller's default replication factor, as of its last response. */
+  #defaultFactor: number | undefined
+
   constructor(options: JoinedDestinationOptions) {
     super(options)
     this.#options = options
@@ -80,6 +86,8 @@ export class JoinedDestination extends ClusterDestination implements Destination
       takeOver: topicId => fence.takeOver(topicId),
       abortTransactions: (topic, producerIds) => transactions.abort(topic, producerIds),
       appendAbortMarkers: (topicId, partition) => this.appendAbortMarkers(topicId, partition),
+      configKeysOf: topicId => this.configKeysOf(topicId),
+      removeReplaced: (topic, evidence) => this.removeReplaced(topic, evidence),
       transfer: fence,
     }
     const handOver = producerHandOver({
@@ -170,7 +178,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
 
   override async createTopic(
     request: Parameters<ClusterDestination['createTopic']>[0],
-    options: { validateOnly: boolean },
+    options: CreateTopicOptions,
   ): Promise<CreateTopicResult> {
     const { fence } = this.#options
     const fenced = { ...request, configs: fence.configsOf(request.configs, request.fence) }
@@ -183,8 +191,13 @@ export class JoinedDestination extends ClusterDestination implements Destination
   }
 
   async refusalWithoutFence(request: Parameters<ClusterDestination['createTopic']>[0]): Promise<string | undefined> {
-    const result = await super.createTopic(request, { validateOnly: true })
-    return !result.ok && result.reason === 'invalid' ? result.message : undefined
+    const refusalOf = async (partitions: number): Promise<string | undefined> => {
+      const result = await super.createTopic({ ...request, partitions }, { validateOnly: true })
+      return !result.ok && result.reason === 'invalid' ? result.message : undefined
+    }
+    // One partition costs the least of the mutation quota, but a policy may require more.
+    const refusal = await refusalOf(1)
+    return refusal === undefined || request.partitions === 1 ? refusal : await refusalOf(request.partitions)
   }
 
   /** Undefined while the feature `share.version` is off. */
@@ -223,8 +236,8 @@ export class JoinedDestination extends ClusterDestination implements Destination
 
   protected override async placeTopic(topic: NewTopic): Promise<Assignments> {
     const { random } = this.#options
-    const replicationFactor =
-      topic.replicationFactor === -1 ? await this.#defaultFactor(topic) : topic.replicationFactor
+    const { replicationFactor } = topic
+    if (replicationFactor === -1) return new Map()
     const placed = await this.#placements.call({ count: topic.partitions, replicationFactor, random })
     return new Map(assignmentsOf(placed).entries())
   }
@@ -234,15 +247,24 @@ export class JoinedDestination extends ClusterDestination implements Destination
     return assignmentsOf(placeGrowth(controller.image, { topic, newCount, random }))
   }
 
-  /** Only the controller knows the default replication factor. A validate-only CreateTopics request returns it. */
-  async #defaultFactor({ name, partitions }: NewTopic): Promise<number> {
-    const requested = { name, partitions, replicationFactor: -1, assignments: new Map(), configs: new Map() }
-    const response = await this.validateTopic(requested)
-    if (response.errorCode !== ErrorCode.NONE)
-      throw new Error(response.errorMessage ?? `the controller returned error code ${response.errorCode}`, {
-        cause: response.errorCode,
-      })
-    return response.replicationFactor
+  /**
+   * Only the controller knows the default replication factor. A validate-only CreateTopics request returns it, unless
+   * it is throttled. A dry run does not wait then, and resolves to -1, so that the controller places the replicas.
+   */
+  protected override async replicationFactorOf(
+    { name, partitions: count, replicationFactor }: Parameters<ClusterDestination['createTopic']>[0],
+    { validateOnly, onThrottled }: CreateTopicOptions,
+  ): Promise<number> {
+    if (replicationFactor !== -1) return replicationFactor
+    const validate = smallValidations(count)
+    const request = { name, replicationFactor, assignments: new Map(), configs: new Map() }
+    const { errorCode, errorMessage } = await outlastThrottle(async () => {
+      const result = await validate(partitions => this.validateTopic({ ...request, partitions }))
+      if (result.errorCode === ErrorCode.NONE) this.#defaultFactor = result.replicationFactor
+      return validateOnly || this.#defaultFactor !== undefined ? asValidation(result) : result
+    }, onThrottled)
+    if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? errorName(errorCode), { cause: errorCode })
+    return this.#defaultFactor ?? -1
   }
 }
 

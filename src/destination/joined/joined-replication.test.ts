@@ -11,9 +11,9 @@ function brokersEnd(isr: number[], ends: Record<number, number>, highWatermark: 
   const image = joinedImage({ brokers, topics: { orders: [[1001, 1002, 1, 2]] } })
   const placed = topicByName(image, 'orders')?.partitions[0]
   ok(placed)
-  const followerEnds = new Map(Object.entries(ends).map(([id, end]) => [Number(id), end]))
+  const followerEnd = (id: number) => ends[id] ?? -1
   const replicas = {
-    lookup: () => ({ assignment: { ...placed, isr }, followerEnds, highWatermark, expectedCommitBlocker: undefined }),
+    lookup: () => ({ assignment: { ...placed, isr }, followerEnd, highWatermark, expectedCommitBlocker: undefined }),
   }
   return joinedReplication({ image: () => image, replicas }).brokersEnd(ZERO_UUID, 0)
 }

@@ -7,7 +7,7 @@ import type { Partition } from '../../replica/partition.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import { stateTopicName } from '../state-topic.ts'
 
-type LedPartition = Pick<Partition, 'assignment' | 'followerEnds' | 'highWatermark' | 'expectedCommitBlocker'>
+type LedPartition = Pick<Partition, 'assignment' | 'followerEnd' | 'highWatermark' | 'expectedCommitBlocker'>
 
 export interface JoinedReplicationOptions {
   readonly image: () => MetadataImage
@@ -54,12 +54,10 @@ function replicasOf(image: MetadataImage, topicId: Uuid, partition: number): Par
 }
 
 /** The high watermark counts only while a Kafka broker is in the ISR: the nodes alone may have advanced it. */
-function brokersEnd(
-  image: MetadataImage,
-  { assignment, followerEnds, highWatermark }: LedPartition,
-): number | undefined {
+function brokersEnd(image: MetadataImage, partition: LedPartition): number | undefined {
+  const { assignment, highWatermark } = partition
   const inSync = assignment.isr.filter(id => isJavaBroker(image, id))
   const brokers = inSync.length > 0 ? inSync : assignment.replicas.filter(id => isJavaBroker(image, id))
-  const end = Math.max(inSync.length > 0 ? highWatermark : -1, ...brokers.map(id => followerEnds.get(id) ?? -1))
+  const end = Math.max(inSync.length > 0 ? highWatermark : -1, ...brokers.map(id => partition.followerEnd(id)))
   return end < 0 ? undefined : end
 }

@@ -115,6 +115,7 @@ export class JoinedStateTopic implements StateLog, ImageSubscriber {
         return position()
       },
       reached: offset => this.#replayed.reached(offset, { clock, timeoutMs: BEHIND_MS }),
+      caughtUp: () => this.#reader?.caughtUp() ?? this.#queue.run(async () => void (await this.#led?.replay())),
       handOver: () => this.#handOver.run(),
       propose: (records, refusal) => this.propose(records, refusal),
       onProposal: listener => this.onProposal(listener),

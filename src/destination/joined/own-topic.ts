@@ -1,10 +1,9 @@
 /** Creates an internal topic of Lockstep in a joined cluster, and looks up its leader. */
-import { messageOf } from '../../core/errors.ts'
 import type { Random } from '../../core/random.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
 import { type PartitionImage, type TopicImage, topicByName } from '../../metadata/metadata-image.ts'
 import { placeOwnTopic } from '../../metadata/placement/own-topics.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { createWithAccepted, POLICY } from '../accepted-configs.ts'
 
 export interface OwnTopicOptions {
@@ -51,10 +50,11 @@ export class OwnTopic {
     const { errorCode, errorMessage } = await createWithAccepted(optional, async (accepted, validateOnly) => {
       const [created] = await controller.createTopics([{ ...topic, configs: new Map([...accepted, ...required]) }], {
         validateOnly,
+        returnsThrottle: validateOnly,
       })
       return created ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'no response' }
     })
     if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
-      throw new Error(`${name} could not be created: ${messageOf(errorMessage ?? errorCode)}`)
+      throw new Error(`${name} could not be created: ${errorMessage ?? errorName(errorCode)}`)
   }
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { javaBroker, joinedImage, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { FakeBrokers } from './fakes/fake-brokers.ts'
-import { TransactionAborts } from './transaction-aborts.ts'
+import { joinedCoordinators, TransactionAborts } from './transaction-aborts.ts'
 
 interface Transaction {
   readonly producerId: bigint
@@ -50,7 +50,11 @@ function fixture(transactions: readonly Readonly<Record<string, Transaction>>[],
     brokers: [javaBroker(1), javaBroker(2), lockstepBroker(1001)],
     topics: { __transaction_state: coordinators },
   })
-  return { aborts: new TransactionAborts({ image: () => image, brokers }), brokers, reported }
+  return {
+    aborts: new TransactionAborts({ coordinators: () => joinedCoordinators(image), brokers }),
+    brokers,
+    reported,
+  }
 }
 
 const open = (producerId: bigint, topic = 'orders'): Transaction => ({ producerId, transactionState: 'Ongoing', topic })

@@ -1,5 +1,5 @@
 /**
- * Aborts transactions of a joined cluster through their coordinators, as Kafka's `fenceProducers` does. The producer is
+ * Aborts transactions of a Kafka cluster through their coordinators, as Kafka's `fenceProducers` does. The producer is
  * then fenced, and its transaction is aborted in all of its topics.
  */
 
@@ -17,7 +17,8 @@ import { InitProducerIdApi } from '../../protocol/messages/22-init-producer-id.t
 import { DescribeTransactionsApi } from '../../protocol/messages/65-describe-transactions.ts'
 
 export interface TransactionAbortsOptions {
-  readonly image: () => MetadataImage
+  /** The ids of the brokers that may be transaction coordinators. Throws if a coordinator is missing. */
+  readonly coordinators: () => readonly number[]
   readonly brokers: Connections
 }
 
@@ -35,6 +36,15 @@ const probeId = probeName('')
 /** The value is irrelevant: the next producer with this transactional id sets its own timeout. */
 const timeoutMs = 1
 const REMEMBERED_MAX = 10_000
+
+/** In a joined cluster, all coordinators are Kafka brokers. */
+export function joinedCoordinators(image: MetadataImage): number[] {
+  const ids = javaBrokers(image).flatMap(broker => (isActiveBroker(broker) ? broker.id : []))
+  const { partitions = [] } = topicByName(image, '__transaction_state') ?? {}
+  const lost = partitions.findIndex(({ leader }) => !ids.includes(leader))
+  if (lost >= 0) throw new Error(`partition ${lost} of __transaction_state has no transaction coordinator`)
+  return ids
+}
 
 export class TransactionAborts {
   readonly #options: TransactionAbortsOptions
@@ -72,15 +82,8 @@ export class TransactionAborts {
     return { aborted, ending }
   }
 
-  /** All coordinators are Kafka brokers. */
   async #transactionsOf(producerIds: ReadonlySet<bigint>): Promise<Transaction[]> {
-    const image = this.#options.image()
-    const brokers = javaBrokers(image).filter(isActiveBroker)
-    const requested = new Set(brokers.map(({ id }) => id))
-    const { partitions = [] } = topicByName(image, '__transaction_state') ?? {}
-    const lost = partitions.findIndex(({ leader }) => !requested.has(leader))
-    if (lost >= 0) throw new Error(`partition ${lost} of __transaction_state has no transaction coordinator`)
-    const found = await Promise.all(brokers.map(({ id }) => this.#listed(id, producerIds)))
+    const found = await Promise.all(this.#options.coordinators().map(id => this.#listed(id, producerIds)))
     return found.flat()
   }
 
@@ -96,9 +99,9 @@ export class TransactionAborts {
    * ListTransactions omits ids that this node may not describe. Their transactions would be mistaken for hanging ones.
    */
   async #assertAllShown(unknown: readonly bigint[]): Promise<void> {
-    const [broker] = javaBrokers(this.#options.image()).filter(isActiveBroker)
-    if (!broker) throw new Error('no Kafka broker is available to list transactions')
-    const [reported] = await this.#described(broker.id, probeId)
+    const [broker] = this.#options.coordinators()
+    if (broker === undefined) throw new Error('no Kafka broker is available to list transactions')
+    const [reported] = await this.#described(broker, probeId)
     if (reported?.errorCode !== ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED) return
     throw new Error(
       `no coordinator lists the transactions of producers ${unknown.slice(0, 10).join(', ')}: ` +

@@ -6,6 +6,7 @@ import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-action
 import type { Uuid } from '../../core/uuid.ts'
 import type { Warning } from '../../core/warnings.ts'
 import type { RateLimit } from '../ports/index.ts'
+import type { BatchesRequest, BatchesView } from './batches-api.ts'
 import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
@@ -80,7 +81,7 @@ export interface LinkDefinition {
 
 export interface CheckedDefinition extends LinkDefinition {
   readonly mirrorErrors: (string | null)[]
-  readonly mirrorPreviews: string[]
+  readonly mirrorPreviews: Warning[]
   readonly recreatedTopics: string[]
   /** The topics of this cluster that have the name of a mirror which auto-creation should add. Null if unknown. */
   readonly conflictingTopics: string[] | null
@@ -176,6 +177,8 @@ export interface CatchUpView {
   readonly remainingMs: number | null
   /** Present if a rate limit holds the backlog up. */
   readonly limitedBy?: RateLimit
+  /** Present if the lag of some mirrors does not shrink, although that of their link may. */
+  readonly stuckMirrorCount?: number
 }
 
 export interface LagSample {
@@ -221,8 +224,6 @@ export interface MirrorView {
   /** Present while clients can write to the mirror. It does not lower the health, because it may be a choice. */
   readonly fenceWarning?: string
   readonly allowedActions: readonly string[]
-  /** What the state allows but the destination cannot do. The reason names an alternative. Absent if none. */
-  readonly refusedActions?: readonly { readonly action: string; readonly reason: string }[]
   /** The errors that block a state transition, such as a promote. They are cleared when it succeeds. */
   readonly stateTransitionErrors: readonly {
     readonly code: string
@@ -256,6 +257,8 @@ export interface CreateLinkRequest {
   readonly destinationClusterId: string | undefined
   readonly remoteClusterId: string | undefined
   readonly clusterLinkId: string | undefined
+  /** The link whose connection properties are copied. */
+  readonly connectionFrom?: string
   readonly configs: ReadonlyMap<string, string>
 }
 
@@ -317,7 +320,27 @@ export interface AlterMirrorRow {
     readonly offsetTruncatedTo: number
     readonly messagesTruncated: number
   }[]
+  /** Restore: present if the topic is replaced by a new mirror. */
+  readonly recopy?: RecopyView
   readonly warnings?: readonly Warning[]
+}
+
+/** The offsets of a local partition that the operator has saved. `toOffset` is exclusive. */
+export interface ExportedRange {
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly fromOffset: number
+  readonly toOffset: number
+}
+
+export interface RecopyView {
+  /** Of the topic that is deleted. */
+  readonly topicId: Uuid
+  /** Estimates for the new copy. Null if they are unknown. */
+  readonly bytes: number | null
+  readonly seconds: number | null
+  /** What only this cluster has: records above the common offset, and history below the remote log start offset. */
+  readonly ranges: readonly (Omit<ExportedRange, 'topicId'> & { readonly kind: 'stranded' | 'history' })[]
 }
 
 export interface FailoverView {
@@ -390,6 +413,14 @@ export interface LinkEngine {
     request: CreateMirrorRequest,
     options?: { validateOnly: boolean },
   ): Promise<{ readonly warnings: readonly Warning[] }>
+  /** The retention configs that the topic's fence overrides, and that only `alterOwnRetention` can change. */
+  fencedRetentionKeys(topic: string): readonly string[]
+  /** Null resets a config. */
+  alterOwnRetention(
+    topic: string,
+    changes: ReadonlyMap<string, string | null>,
+    options: { validateOnly: boolean },
+  ): Promise<void>
   describeDefinition(link: string): LinkDefinition
   /** Changes nothing. Rejects if the properties are invalid, and returns an error or null for each new mirror. */
   checkDefinition(request: DefinitionRequest): Promise<CheckedDefinition>
@@ -416,6 +447,8 @@ export interface LinkEngine {
   listSubjects(link: string): readonly SubjectView[]
   /** The rows of the mirrors that a failover has stopped, in the order of their names. */
   describeFailover(link: string): FailoverView
+  /** Reads a bounded part of a topic of this cluster, which need not be a mirror. */
+  readBatches(link: string, request: BatchesRequest): Promise<BatchesView>
   /** Runs a sync task once more, now. */
   runTask(link: string, task: string): void
   /** The incidents on this node since it started, by kind. Every kind is present. */
@@ -423,7 +456,11 @@ export interface LinkEngine {
   alterMirrors(
     link: string,
     action: MirrorAction,
-    request: MirrorActionOptions & { selection: MirrorSelection; validateOnly: boolean },
+    request: MirrorActionOptions & {
+      selection: MirrorSelection
+      validateOnly: boolean
+      exported?: readonly ExportedRange[] | undefined
+    },
   ): Promise<AlterMirrorRow[]>
 }
 
@@ -475,6 +512,8 @@ export interface StrandedView {
   readonly checkedTimeMs: number
   /** True if the link forwards, so that producers may have written the same records to this cluster. */
   readonly mayBeRetried: boolean
+  /** Present if the source has stopped a mirror of this topic too, so that it may be the primary. */
+  readonly bothStopped?: true
 }
 
 /** The offset of one group in one partition of a topic that is mirrored, as the group offset sync sees it. */

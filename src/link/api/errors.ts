@@ -1,6 +1,7 @@
 /** The errors of the link engine. REST responses, CLI exit codes and docs/generated/errors.md derive from them. */
 import { errorFactory } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
+import { copiedConfigRemedy } from '../ports/index.ts'
 
 const invalid = { status: 400, restCode: 40002, kafka: 'INVALID_REQUEST', retriable: false } as const
 const unsupported = { status: 400, restCode: 40035, kafka: 'UNSUPPORTED_VERSION', retriable: false } as const
@@ -92,6 +93,12 @@ export const linkErrors = {
     kafka: 'INVALID_CONFIG',
     message: (d: { key: string; value: string; reason: string }) =>
       `Link property '${d.key}' cannot be '${d.value}': ${d.reason}.`,
+  },
+  LINK_CONNECTION_NOT_COPIED: {
+    ...invalid,
+    message: (d: { link: string; reason: string }) =>
+      `The connection of cluster link '${d.link}' cannot be copied, because ${d.reason}.`,
+    hint: () => 'Give the new link its own address and credentials.',
   },
   LINK_PREFIX_TAKEN: {
     ...invalid,
@@ -199,6 +206,19 @@ export const linkErrors = {
     kafka: 'INVALID_CONFIG',
     message: (d: { key: string; link: string }) =>
       `Topic config '${d.key}' cannot be set: link '${d.link}' copies it from the source.`,
+    hint: (d: { key: string; link: string }) => copiedConfigRemedy([d.key]),
+  },
+  RETENTION_INVALID: {
+    ...invalid,
+    kafka: 'INVALID_CONFIG',
+    message: (d: { key: string; value: string; reason: string }) =>
+      `Topic config '${d.key}' cannot be set to '${d.value}': ${d.reason}.`,
+  },
+  RETENTION_NOT_CHANGED: {
+    ...unavailable,
+    kafka: 'REQUEST_TIMED_OUT',
+    message: (d: { topic: string; reason: string }) => `The retention of '${d.topic}' was not changed: ${d.reason}.`,
+    hint: () => 'Try again in a moment.',
   },
   TOPIC_CREATION_REFUSED: {
     ...invalid,
@@ -214,6 +234,12 @@ export const linkErrors = {
     kafka: 'UNKNOWN_TOPIC_OR_PARTITION',
     message: (d: { topic: string; link: string; mirror?: string | undefined }) =>
       `Link '${d.link}' has no mirror topic '${d.topic}'${d.mirror ? `; did you mean '${d.mirror}'?` : '.'}`,
+  },
+  MIRROR_NOT_CREATED: {
+    ...missing,
+    kafka: 'UNKNOWN_TOPIC_OR_PARTITION',
+    message: (d: { topic: string; outcome: string }) =>
+      `Topic '${d.topic}' cannot be failed over, because it has no mirror yet. ${d.outcome}`,
   },
   MIRROR_ALREADY_STOPPED: {
     ...invalid,
@@ -244,6 +270,28 @@ export const linkErrors = {
     restCode: 400,
     message: (d: { topic: string; reason: string }) => `Topic '${d.topic}' cannot be restored: ${d.reason}.`,
     hint: () => 'If no common offset can be verified, delete the topic on this cluster and recreate it as a mirror.',
+  },
+  MIRROR_NEEDS_RECOPY: {
+    ...invalid,
+    restCode: 400,
+    message: (d: { topic: string; reason: string }) =>
+      `Topic '${d.topic}' cannot be restored without a new copy: ${d.reason}. ` +
+      'The command for that is "lockstep mirror truncate-and-restore --recopy --export-dir DIR".',
+    hint: () =>
+      'If either cluster is in client mode, a diverged topic is exported, deleted and mirrored again. ' +
+      'Preview that with "lockstep mirror truncate-and-restore --recopy --export-dir DIR --dry-run".',
+  },
+  EXPORT_REFUSED: {
+    ...invalid,
+    message: (d: { topic: string; reason: string }) => `Topic '${d.topic}' cannot be exported: ${d.reason}.`,
+    hint: () => 'Use the topic id and the ranges of a new dry run of truncate-and-restore with the option recopy.',
+  },
+  EXPORT_NOT_AVAILABLE: {
+    ...unavailable,
+    kafka: 'LEADER_NOT_AVAILABLE',
+    message: (d: { topic: string; partition: number; reason: string }) =>
+      `Partition ${d.partition} of topic '${d.topic}' cannot be read: ${d.reason}.`,
+    hint: () => 'Try again when the partition has a leader and its replicas are in sync.',
   },
   MIRROR_TRANSITION_REFUSED: {
     ...invalid,

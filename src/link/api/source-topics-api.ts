@@ -13,6 +13,8 @@ export interface SourceTopicView {
   /** A reason code. Null if the topic has a mirror that follows its source. */
   readonly reason: string | null
   readonly message: string | null
+  /** Present if the link has mirrored the topic, in either direction, and now neither copy follows the other. */
+  readonly mirroringEnded?: true
 }
 
 export interface TopicExplanation {

@@ -10,6 +10,8 @@ export interface VerifyRequest {
   readonly fromOffset: number | undefined
   /** Exclusive. By default, the end that both logs have when the verification begins, or the mirror's stop point. */
   readonly toOffset: number | undefined
+  /** Compares only this many offsets at the end of each partition's range. */
+  readonly lastOffsets?: number
   readonly maxBytesPerSecond: number | undefined
 }
 

@@ -153,13 +153,23 @@ test('what could not be read is reported where it decides the result', () => {
   const unreadable = facts({ rules: { kind: 'unknown', reason: 'timeout' } })
   match(lines(unreadable, NO_AUTHORIZER), /^WARNING Who may use the source is unknown.*timeout\.$/)
   match(lines(NO_AUTHORIZER, unreadable), /^WARNING Who may use the destination is unknown/)
-  match(lines(cluster(undefined), cluster(false)), /^WARNING The source has no ACL .*--source-allows-everyone\.$/)
+  const uncovered = cluster(undefined, acl('ALLOW app READ TOPIC audit'))
+  match(lines(uncovered, cluster(false)), /^WARNING The source has no ACL .*--source-allows-everyone\.$/)
   match(lines(cluster(undefined), cluster(true)), /^INFO Every client may use .* is unknown/)
   match(lines(cluster(true), cluster(undefined)), /^WARNING .* at the destination is unknown/)
   const covered = cluster(undefined, acl('ALLOW app READ TOPIC *'))
   strictEqual(lines(covered, covered), '')
   const withGroup = cluster(false, acl('ALLOW app READ TOPIC *'), acl('ALLOW app READ GROUP billing'))
   match(lines(withGroup, covered), /^WARNING Who may use the group billing at the destination is unknown[^\n]*$/)
+})
+
+test("a lockout fails without the source's default, if the topic is in use or the source has no ACLs", () => {
+  const failed = /^FAILED The source has no ACL .*--allow-lockout\. .*--source-allows-everyone\.$/
+  match(lines(cluster(undefined), cluster(false)), failed)
+  const uncovered = cluster(undefined, acl('ALLOW app READ TOPIC audit'))
+  const resources = [{ ...topic('orders'), uses: ['WRITE'] as const }]
+  match(lines(uncovered, cluster(false), { resources }), failed)
+  match(lines(uncovered, cluster(false), { resources, lockout: 'INFO' }), /^INFO [^\n]*$/)
 })
 
 test('a gain is a warning, unless the principal belongs to the destination alone', () => {

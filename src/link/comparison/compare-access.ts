@@ -216,7 +216,8 @@ function differencesOf(context: Context, pair: Pair, resource: UsedResource): Di
 }
 
 /** For a resource that needs, or may need, no ACL at the source. Its clients are unknown, and so are super users. */
-function closing({ destination, lockout }: Context, { type, there, here }: Pair, uses: Operations): Difference {
+function closing(context: Context, { type, there, here }: Pair, uses: Operations): Difference {
+  const { destination, lockout, known } = context
   const { use } = TYPES[type]
   const restricted = use & ~allowed(here, UNNAMED)
   const admittedBy = (access: ResourceAccess) => {
@@ -235,7 +236,7 @@ function closing({ destination, lockout }: Context, { type, there, here }: Pair,
   const closed = (status: Finding['status'], fact: string, way: string): Difference => ({
     status: lockout === 'INFO' ? 'INFO' : status,
     code: 'LOCKOUT',
-    text: [before, `${but} the destination ${fact}. ${remedy}${isOpen ? way : ` ${SOURCE_DEFAULT}`}`],
+    text: [before, `${but} the destination ${fact}. ${remedy}${way}${isOpen ? '' : ` ${SOURCE_DEFAULT}`}`],
     grant: restricted,
   })
   if (lacking === 0) {
@@ -246,8 +247,9 @@ function closing({ destination, lockout }: Context, { type, there, here }: Pair,
     return closed(isPrepared ? 'INFO' : 'WARNING', `allows only ${names} to ${wordsOf(restricted, ' or ')}`, '')
   }
   // An abandoned group locks out no client, and ACLs decide neither for IAM identities nor for super users.
-  const isInUse = (type === 'TOPIC' && lacking === use) || (uses & lacking) !== 0
-  const isCertain = isOpen && isInUse && !destination.usesIam && !destination.admitsAnonymous
+  // Whatever the source's default is, its clients need no ACL if one is seen using the resource, or if it has no ACLs.
+  const isInUse = (uses & lacking) !== 0 || (type === 'TOPIC' && lacking === use && (isOpen || known.size === 0))
+  const isCertain = isInUse && !destination.usesIam && !destination.admitsAnonymous
   const status = isCertain ? lockout : 'WARNING'
   const way = status === 'FAILED' ? ' If they are super users, or are not to move, pass --allow-lockout.' : ''
   return closed(status, `allows no client to ${wordsOf(lacking, ' or ')}`, way)

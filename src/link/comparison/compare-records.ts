@@ -8,6 +8,7 @@ import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
 import { comparedAt, type Destination, type SourceCluster } from '../ports/index.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type OwnRetention, ownRetentionOf, type RetentionParts } from './expected-records.ts'
+import { mayHaveReached } from './size-retention.ts'
 import { firstSourceRecord } from './source-record.ts'
 
 export interface RecordParts extends RetentionParts {
@@ -72,11 +73,9 @@ export async function compareRecords(
 
 async function missingRanges(
   { source, destination, signal }: RecordParts,
-  { sourceTopic: topic, startOffsets }: MirrorRecord,
+  { topicId, sourceTopic: topic, startOffsets }: MirrorRecord,
   { starts, retention }: { readonly starts: ReadonlyMap<number, number>; readonly retention: OwnRetention | undefined },
 ): Promise<MissingRange[]> {
-  // Only the size of the whole log could show a deletion that `retention.bytes` does not explain. `verify` reads that.
-  if (retention && retention.retentionBytes >= 0) return []
   const sinceMs = retention?.oldestKeptMs ? retention.oldestKeptMs + CLOCK_SKEW_MS : undefined
   const spec = sinceMs === undefined ? 'earliest' : { timestampMs: BigInt(sinceMs) }
   const kept = await source.listOffsets(topic, [...starts.keys()], { spec, isolation: 'read_uncommitted', signal })
@@ -87,7 +86,12 @@ async function missingRanges(
       throw new Error(`the source has not returned the start of ${topic}-${partition}`)
     const from = Math.max(first, startOffsets[partition] ?? 0)
     const offset = await firstSourceRecord(source, { topic, partition, from, to, isolation, sinceMs, signal })
-    return offset === undefined ? [] : [{ partition, offset, logStartOffset: to }]
+    if (offset === undefined) return []
+    const isBySize = await mayHaveReached(
+      await destination.openLog(topicId, partition),
+      retention?.retentionBytes ?? -1,
+    )
+    return isBySize ? [] : [{ partition, offset, logStartOffset: to }]
   })
   return found.flat()
 }
@@ -104,7 +108,7 @@ function missingRecords(missing: readonly MissingRange[], retention: OwnRetentio
     return [{ code: 'RECORDS_MISSING', message, partitions }]
   }
   const message =
-    `${fact} that are within the mirror's retention.ms. Either that retention was shorter before, or they were ` +
+    `${fact} that are within the mirror's retention.ms${retention.retentionBytes < 0 ? '' : ' and retention.bytes'}. Either that retention was shorter before, or they were ` +
     'deleted at the destination. If applications need them, delete the mirror and create it again'
   return [{ code: 'RECORDS_DELETED_EARLY', message, partitions }]
 }

@@ -64,9 +64,9 @@ test('users and quotas that could not be read are unknown, and not missing', () 
     [...lines(unread, {}), ...lines(scram({ app: [1] }), unread)],
     [
       'WARNING source: The SCRAM users of the source are unknown: denied.',
-      'INFO source: The client quotas of the source are unknown: denied.',
+      'INFO client quotas: The client quotas of the source are unknown: denied.',
       'WARNING destination: The SCRAM users of the destination are unknown: denied.',
-      'INFO destination: The client quotas of the destination are unknown: denied.',
+      'INFO client quotas: The client quotas of the destination are unknown: denied.',
     ],
   )
 })

@@ -38,8 +38,9 @@ function sourceUsers({ source: { rules }, resources }: Comparison): Users {
   }
 }
 
+/** An INFO has `what` as its subject, by which a drill recognizes that no value could have caused a warning. */
 const unknown = (status: Finding['status'], what: string, side: string, { reason }: Unread): Finding =>
-  unknownAccess(status, side, `The ${what} of the ${side} are unknown: ${reason}.`)
+  unknownAccess(status, status === 'INFO' ? what : side, `The ${what} of the ${side} are unknown: ${reason}.`)
 
 /** Kafka lists only SCRAM users. Other principals are known from their ACLs. */
 function compareScramUsers({ source, destination }: Comparison, users: Users): Finding[] {

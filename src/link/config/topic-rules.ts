@@ -1,4 +1,5 @@
 /** Which topics may be mirrored, under which names, which of their configs a link owns, and how it names groups. */
+import { CANARY_PREFIX } from '../../core/canary-names.ts'
 import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
 import { isSelectedFor, parseNameFilters } from './name-filters.ts'
@@ -63,6 +64,7 @@ const vendorPrefixes: readonly string[] = [
   '__KafkaCruiseControl',
   '__auto_balancer_metrics',
   '__automq_',
+  CANARY_PREFIX,
 ]
 
 /** Topics that can be mirrored on request, but are never auto-created. */

@@ -3,7 +3,7 @@
  * them.
  */
 
-import type { TruncationEvidence } from '../../core/evidence.ts'
+import { checkReplacement, type TruncationEvidence } from '../../core/evidence.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { type KafkaReplicas, producerHandOver } from '../../destination/producer-hand-over.ts'
 import { aclText } from '../ports/acl-names.ts'
@@ -12,6 +12,7 @@ import {
   type AclRefusal,
   type ClusterAcls,
   type CreateTopicFailure,
+  type CreateTopicOptions,
   type CreateTopicResult,
   type DestinationAdapter,
   type DestinationAdmin,
@@ -23,6 +24,7 @@ import {
   type StateLog,
   type StateRecord,
   type Takeover,
+  type Throttle,
 } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeFence } from './fake-fence.ts'
@@ -44,6 +46,8 @@ export class FakeCluster {
   /** Names of topics that a policy forbids. */
   readonly requestedFactors = new Map<string, number>()
   readonly refusedTopics = new Set<string>()
+  /** While it is set, the mutation quota refuses every creation. */
+  throttle: Throttle | undefined
   /** The results of the next creations. */
   readonly creationFailures: CreateTopicFailure[] = []
   /** Delays the next creation. */
@@ -62,6 +66,8 @@ export class FakeCluster {
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
   readonly groupConfigs = new FakeGroupConfigs()
+  /** Stands for a change that the node has not polled yet. */
+  onConfigRefresh: ((topicId: Uuid) => void) | undefined
   /** Appends to the state and status logs fail, and take effect with the next one that succeeds. */
   areAppendsInDoubt = false
   readonly stateRecords: StateRecord[] = []
@@ -179,6 +185,11 @@ export class FakeCluster {
       takeOver: fence.takeOver,
       abortTransactions: topic => process.effect('abort transactions', () => this.coordinator(topic)),
       appendAbortMarkers: async (...place) => (await (await open(...place)).abortOpenTransactions()).length,
+      configKeysOf: topicId => [...(this.topics.get(topicId)?.configs.keys() ?? [])],
+      removeReplaced: async ({ name }, evidence) => {
+        checkReplacement(name, evidence)
+        await process.effect('delete topic', () => this.deleteTopic(name))
+      },
       get transfer() {
         return cluster.fence.isExternal ? fence : undefined
       },
@@ -208,6 +219,7 @@ export class FakeCluster {
       leads: () => true,
       isStandalone: false,
       refreshTopics: async () => {},
+      refreshTopicConfigs: async topicId => this.onConfigRefresh?.(topicId),
       refreshAcls: async () => {},
       conditions: () => [],
       previewMirror: async () => [],
@@ -224,7 +236,7 @@ export class FakeCluster {
         truncate: this.canTruncate ? truncate : undefined,
         truncationRefusal: async () => undefined,
       },
-      takeover: this.canTruncate ? takeover : undefined,
+      takeover,
       openNodeLog: async (topicId, partition) => {
         const name = this.topics.get(topicId)?.name ?? ''
         if (this.unreachable.has(name)) throw new Error(`the node that leads ${name}-${partition} does not answer`)
@@ -325,7 +337,7 @@ export class FakeCluster {
   async #createTopic(
     process: CrashingProcess,
     request: Parameters<DestinationAdmin['createTopic']>[0],
-    { validateOnly }: { validateOnly: boolean },
+    { validateOnly, onThrottled }: CreateTopicOptions,
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
     this.requestedFactors.set(name, request.replicationFactor)
@@ -338,6 +350,11 @@ export class FakeCluster {
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }
     if (validateOnly) return { ok: true, topic: { name, topicId: randomUuid(), partitions } }
+    while (this.throttle) {
+      const { message } = this.throttle
+      const isRetried = await onThrottled?.(this.throttle).catch(() => undefined)
+      if (!isRetried) return { ok: false, reason: isRetried === false ? 'failed' : 'unknown', message }
+    }
     const topic = await process.effect('create topic', () => {
       const added = this.addTopic(name, partitions, this.fence.configsOf(configs))
       if (request.fence === 'forwarding') this.fence.forward(added.topicId)

@@ -16,6 +16,7 @@ export class FakeSourceAdmin implements SourceAdmin {
   hidesUnreplicated = false
   /** By producer id, the timestamp of its last record. */
   readonly producers = new Map<bigint, number>()
+  transactions: { transactionalId: string; topics: string[] }[] = []
   users: string[] = []
   ownUsers: string[] = []
   hasAlter = true
@@ -48,6 +49,10 @@ export class FakeSourceAdmin implements SourceAdmin {
       [1, this.acls],
       [2, this.staleAcls ?? this.acls],
     ])
+  }
+
+  async unfinishedTransactions(): Promise<{ transactionalId: string; topics: string[] }[]> {
+    return this.transactions
   }
 
   async logEndOffsets(topics: readonly string[]): Promise<Map<string, number[]>> {

@@ -112,6 +112,8 @@ export class FakeSource implements SourceClusterFactory {
   refresh: () => void = () => {}
   /** Set: fetches are answered as if they had asked from here, whatever became of the log since. */
   requestedOffset: number | undefined
+  /** The `unchangedAtMs` of the next responses. */
+  unchangedAtMs: number | undefined
   readonly opened: SourceConnectionSettings[] = []
   openConnections = 0
   /** Stops of these wait for it, as for a sink that works: by `topic-partition`. */
@@ -392,6 +394,7 @@ export class FakeSource implements SourceClusterFactory {
     return sink.onBatches({
       records,
       sentMs: receivedMs,
+      unchangedAtMs: this.unchangedAtMs,
       receivedMs,
       fetchOffset: offset,
       ...bounds,

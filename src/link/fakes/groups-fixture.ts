@@ -20,7 +20,9 @@ export async function mirroring(
   const [first, second] = fixture.source.addTopic('orders', 2).partitions
   first?.append(batchAt(0, 10))
   second?.append(batchAt(0, 4))
-  await fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink: true })
+  // The source has no other half of a bidirectional link.
+  const validateLink = configs['link.mode'] !== 'BIDIRECTIONAL'
+  await fixture.engine.createLink(linkRequest('west', configs), { validateOnly: false, validateLink })
   const names = prefix === '' ? {} : { mirrorTopicName: `${prefix}orders` }
   await fixture.engine.createMirror('west', { ...mirrorRequest('orders'), ...names })
   await fixture.mirrorAll()

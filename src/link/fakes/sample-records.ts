@@ -107,5 +107,6 @@ export const sampleCreation = (change: Partial<MirrorCreationRecord> = {}): Mirr
   replicationFactor: -1,
   configs: new Map([['cleanup.policy', 'compact']]),
   startOffsets: [0, 5],
+  isAutomatic: true,
   ...change,
 })

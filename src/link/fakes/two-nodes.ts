@@ -218,6 +218,7 @@ export class TwoNodes {
           return reader.replayed
         },
         reached: position => this.#reached(reader, position),
+        caughtUp: () => this.#reached(reader, this.#batches.length),
       },
       close: async () => {},
     }

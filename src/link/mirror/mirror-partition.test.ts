@@ -17,8 +17,7 @@ function lagging(stored: readonly (typeof OLD)[]) {
   let replayed = stored.slice(0, 1)
   const failures: string[] = []
   const desired = {
-    epochRanges: () => replayed,
-    ledEpochs: () => [0],
+    sourceEpochs: () => ({ ranges: replayed, ledEpochs: [0] }),
     gapState: () => undefined,
     mirrorsOfTopic: () => [],
   }

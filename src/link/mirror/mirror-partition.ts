@@ -37,12 +37,7 @@ import {
 } from './partition/repairs.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
 import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
-
-/** A failure of the whole topic at the source, which is retried for a time. */
-export type TransientTopicError = Extract<
-  TransientFetchError,
-  { kind: 'topic-missing' | 'partition-missing' | 'topic-id-changed' | 'authorization' }
->
+import { blockedReason, type TransientTopicError } from './transient-errors.ts'
 
 /** The callbacks from a partition to its topic. */
 export interface PartitionOwner {
@@ -181,7 +176,8 @@ export class MirrorPartition implements FetchSink {
     const before = log.state()
     if (before.lostRange) return this.#returnToBrokers(response)
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
-    if (response.fetchOffset !== this.position().offset) return 'continue'
+    if (response.fetchOffset !== Math.max(before.logEndOffset, this.#fetchFrom)) return 'continue'
+    if (response.unchangedAtMs !== undefined) metrics.unchanged(response.unchangedAtMs)
     const admitted = gate.admitted(response)
     if (!admitted) {
       const { retryAfterMs, reason } = gate.wait(response.records, clock.monotonicMs())
@@ -204,15 +200,18 @@ export class MirrorPartition implements FetchSink {
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       // An append can fill an offset gap for minutes, and the lag must show meanwhile.
       metrics.lag.seen(batches)
-      await log.onFollowing()
-      await ledger.extend((isRepaired ? verifyBatches(records, context) : verified).newEpochs, before)
+      const following = log.onFollowing()
+      if (following) await following
+      const { newEpochs } = isRepaired ? verifyBatches(records, context) : verified
+      if (!ledger.covers(newEpochs, before)) await ledger.extend(newEpochs, before)
       if (records.length > 0) {
         await appendBatches(log, records, before, verified.nextOffset)
         metrics.mirroredBytes += verified.bytes
         metrics.mirroredBatches += verified.batches
         metrics.traffic.mirrored(records, batches.receivedMs)
       }
-      await this.#followLogStart(batches.logStartOffset, batches.highWatermark)
+      const raising = this.#followLogStart(batches.logStartOffset, batches.highWatermark)
+      if (raising) await raising
     } catch (error) {
       // The reported lag must keep growing while the mirror cannot append.
       metrics.lag.seen(batches)
@@ -288,7 +287,7 @@ export class MirrorPartition implements FetchSink {
       case 'partition-missing':
       case 'topic-id-changed':
       case 'authorization':
-        metrics.transientError = errorText(error)
+        metrics.transientError = blockedReason(error)
         return this.#onTopicError(error)
     }
   }
@@ -317,15 +316,15 @@ export class MirrorPartition implements FetchSink {
   }
 
   /** Raises the log start offset as far as the log allows. The next fetch raises it further. */
-  async #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<void> {
+  #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<unknown> | undefined {
     const { log, settings, trail, metrics } = this.#options
     const { logStartOffset, logEndOffset } = log.state()
     const follows = settings().followLogStart && sourceLogStart > logStartOffset
     const allowed = follows ? trail.allowed(sourceLogStart) : logStartOffset
     metrics.trailsLogStart = follows && allowed < sourceLogStart
     const target = Math.min(allowed, logEndOffset)
-    if (target <= logStartOffset) return
-    await log.raiseLogStart(
+    if (target <= logStartOffset) return undefined
+    return log.raiseLogStart(
       target,
       { reason: 'source_log_start', sourceLogStart },
       { isBehind: sourceEnd > logEndOffset },
@@ -479,10 +478,4 @@ export class MirrorPartition implements FetchSink {
     owner.onHeld(metrics.partition, messageOf(error))
     return { retryAfterMs }
   }
-}
-
-function errorText(error: TransientTopicError): string {
-  return error.kind === 'topic-id-changed'
-    ? `the source topic has id ${error.found} instead of ${error.expected}: it was deleted and recreated`
-    : error.message
 }

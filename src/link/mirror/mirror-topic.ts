@@ -113,6 +113,7 @@ export class MirrorTopic {
     this.#meterTraffic()
     const failed = new Set(record.failures.map(failure => failure.partition))
     const stops = this.#partitions.map(({ pipeline }, partition) => {
+      if (pipeline.isSuperseded && this.#leads(partition)) void pipeline.attach()
       if (!fetching || failed.has(partition) || !this.#leads(partition)) return this.#stop(pipeline)
       this.#metrics[partition]?.started(this.#options.clock.monotonicMs())
       pipeline.start()
@@ -235,10 +236,21 @@ export class MirrorTopic {
   }
 
   #copies(partition: number, log: MirrorLog, signal: AbortSignal): AuditedCopies {
-    const { record, source, destination } = this.#options
+    const { record, desired, source, destination } = this.#options
     const { comparison } = destination.appender
     const { isCompacted } = this.#noteCompaction()
-    return { source, sourceTopic: record.sourceTopic, partition, log, comparison, isCompacted, signal }
+    // A reverse or a restore sets `rebatchedEnds` after this object was created.
+    const { sourceTopic, rebatchedEnds } = desired.mirror(record.linkId, record.mirrorTopic) ?? record
+    return {
+      source,
+      sourceTopic,
+      partition,
+      log,
+      comparison,
+      rebatchedEnd: rebatchedEnds?.[partition],
+      isCompacted,
+      signal,
+    }
   }
 
   #owner(signal: AbortSignal): PartitionOwner {

@@ -6,11 +6,16 @@ import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { WakeLoop } from '../../core/wake-loop.ts'
-import type { SourceCluster } from '../ports/index.ts'
+import type { SourceCluster, TransientFetchError } from '../ports/index.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
-import type { TransientTopicError } from './mirror-partition.ts'
+
+/** A failure of the whole topic at the source, which is retried for a time. */
+export type TransientTopicError = Extract<
+  TransientFetchError,
+  { kind: 'topic-missing' | 'partition-missing' | 'topic-id-changed' | 'authorization' }
+>
 
 const errors = {
   'topic-missing': 'SOURCE_TOPIC_MAY_BE_DELETED',
@@ -18,6 +23,25 @@ const errors = {
   'topic-id-changed': 'SOURCE_TOPIC_ID_CHANGED',
   authorization: 'AUTHORIZATION_ERROR',
 } as const satisfies Record<TransientTopicError['kind'], MirrorTopicError>
+
+const KEEP_DATA = "fail over to keep the mirror's data, or delete the mirror"
+
+/** A broker with outdated metadata can cause any of these errors for a moment. */
+const remedies: Readonly<Record<TransientTopicError['kind'], string>> = {
+  'topic-missing': `If the topic was deleted, ${KEEP_DATA}`,
+  'partition-missing': `If the topic was recreated, ${KEEP_DATA} and create it again`,
+  'topic-id-changed': `If this persists, ${KEEP_DATA} and create it again`,
+  authorization: "Grant the link's principal READ on the source topic",
+}
+
+const causeOf = (error: TransientTopicError): string =>
+  error.kind === 'topic-id-changed'
+    ? `the source topic has id ${error.found} instead of ${error.expected}: it was deleted and recreated`
+    : error.message
+
+/** The reason of a partition while its error is retried. */
+export const blockedReason = (error: TransientTopicError): string =>
+  `${causeOf(error).replace(/\.$/, '')}. ${remedies[error.kind]}`
 
 export interface TransientErrorsOptions {
   readonly record: MirrorRecord
@@ -79,11 +103,7 @@ export class TransientErrors {
     const lastedMs = clock.monotonicMs() - since.monotonicMs
     if (lastedMs < this.#options.retryTimeoutMs()) return undefined
     if (!(await this.#isConfirmed(error.kind, signal))) return undefined
-    const text =
-      error.kind === 'topic-id-changed'
-        ? `the source topic has id ${error.found} instead of ${error.expected}: it was deleted and recreated`
-        : error.message
-    return { error: errors[error.kind], reason: `${text} (retried for ${Math.round(lastedMs / 1000)} s)` }
+    return { error: errors[error.kind], reason: `${causeOf(error)} (retried for ${Math.round(lastedMs / 1000)} s)` }
   }
 
   /** A successful fetch of this partition clears the errors. */

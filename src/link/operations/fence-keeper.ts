@@ -15,6 +15,7 @@ import type { FenceAcl } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import { isBecomingMirror, isFenced, isReleased } from '../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { isOrdinaryLog } from '../state/records/mirror-topic-state.ts'
 import { withHistory } from '../state/transition.ts'
 
 type Context = Pick<
@@ -92,11 +93,14 @@ export class FenceKeeper {
     const { destination, desired, topicConfigs, logger, clock } = this.#context
     const record = [...desired.mirrorsOfTopic(topicId)].find(isFenced)
     if (!record || desired.problemOf(record.linkId) !== undefined || !destination.topicById(topicId)) return
+    // A reverse or a restore sets the fence itself, in a safe order and only when no late request can remove it.
+    if (isOrdinaryLog(record.state) && record.reversal?.writers !== 'refused') return
     try {
       const taken = await this.#giveUpTaken(record)
       if (taken === record.startOffsets.length) return await this.#noteUsersAcls(record)
       const changed = await this.#restoreFence(record)
-      if (changed.length > 0)
+      // This check can be the first to complete the fence of a topic that is becoming a mirror.
+      if (changed.length > 0 && !isOrdinaryLog(record.state))
         await this.report(topicId, { kind: 'fence_changed', reason: `restored: ${changed.join(', ')}` })
       await topicConfigs.updateFence(topicId)
       const link = desired.link(record.linkId)

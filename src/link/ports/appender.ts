@@ -51,6 +51,8 @@ export interface Appender {
 
 /** A partition that this node mirrors. */
 export interface MirrorLog extends NodeLog {
+  /** True if the log was opened before its topic was adopted. The appender then tracks another, so open it again. */
+  readonly isSuperseded?: boolean
   /** Call it whenever mirroring starts. A log whose writes are quick, and land at their offset, ignores it. */
   supervise(supervisor: LogSupervisor): void
   /** Removes markers that another leader has appended, and rejects if there are records. Call it before any write. */

@@ -7,10 +7,11 @@
 import type { GroupConfigResults } from '../../core/group-config-result.ts'
 import type { Condition, HealthCode } from '../../core/health-reasons.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { Warning } from '../../core/warnings.ts'
 import type { AccessFacts } from './access-ports.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
-import type { ExternalFence, FenceAcl, FenceAdmin, Takeover } from './fence-ports.ts'
+import type { ExternalFence, FenceAcl, FenceAdmin, ReverseLimits, Takeover } from './fence-ports.ts'
 import type { DestinationGroups, GroupCommit, GroupOffset } from './group-ports.ts'
 import type { HandOver, HandOverPreviews } from './hand-over.ts'
 import type { NodeLog, ReadableLog } from './logs.ts'
@@ -35,6 +36,22 @@ export interface DestinationTopicConfig {
 
 /** `unknown`: the controller did not respond, so the topic may still appear. */
 export type CreateTopicFailure = 'exists' | 'invalid' | 'failed' | 'unknown'
+
+/** The destination's mutation quota has refused a request. */
+export interface Throttle {
+  /** Names the quota and the remedy. */
+  readonly message: string
+  readonly waitMs: number
+}
+
+export interface CreateTopicOptions {
+  readonly validateOnly: boolean
+  /**
+   * Resolves to true when the creation is to be sent again, and to false if it is to fail. If it rejects with a
+   * retriable error, the outcome is `unknown`, and the fence stays. A validation never waits.
+   */
+  readonly onThrottled?: (throttle: Throttle) => Promise<boolean>
+}
 
 export type CreateTopicResult =
   | { readonly ok: true; readonly topic: DestinationTopic }
@@ -81,8 +98,8 @@ export interface Destination {
   readonly appender: Appender
   readonly handOver: HandOverPreviews
   readonly fence?: ExternalFence | undefined
-  /** Any node may test for it. Its methods are in `DestinationAdmin`. */
-  readonly takeover?: object | undefined
+  /** Absent if a reverse always works. It returns what was last read, and may begin another read. */
+  readonly reverseLimits?: (() => ReverseLimits) | undefined
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
   /** True if the cluster is one broker, and can never be more. */
@@ -91,10 +108,12 @@ export interface Destination {
   readonly fillers?: Fillers | undefined
   /** Learns of topics that clients have deleted or created, unless the node learns that at once. Never rejects. */
   refreshTopics(): Promise<void>
+  /** Learns of changes that other administrators have made to a topic's configs. Concurrent calls share a request. */
+  refreshTopicConfigs(topicId: Uuid): Promise<void>
   /** What lowers the health now: the conditions of the whole cluster, and with `mirror` also those of that topic. */
   conditions(mirror?: MirrorRef): readonly Condition[]
   /** Warns of a new mirror's limits and costs. */
-  previewMirror(mirror: PlannedMirror): Promise<readonly string[]>
+  previewMirror(mirror: PlannedMirror): Promise<readonly Warning[]>
   /** `retentionMs` is how long the cluster keeps the offsets of an idle group. */
   readonly groups: DestinationGroups & { readonly retentionMs: number }
   /** Undefined if the cluster has no share groups (KIP-932). Their offsets are start offsets, without metadata. */
@@ -123,7 +142,7 @@ export interface DestinationAdmin {
       /** The operator's entries that equal the fence's. They stay if the creation fails. */
       operatorAcls?: readonly FenceAcl[]
     },
-    options: { validateOnly: boolean },
+    options: CreateTopicOptions,
   ): Promise<CreateTopicResult>
   /**
    * Why the cluster would refuse this topic without a write fence, although `createTopic` accepts it. Changes
@@ -146,7 +165,7 @@ export interface DestinationAdmin {
   deleteAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
   readonly handOver: HandOver
   readonly fence?: FenceAdmin | undefined
-  readonly takeover?: Takeover | undefined
+  readonly takeover: Takeover
 }
 
 export type DestinationAdapter = Destination & DestinationAdmin

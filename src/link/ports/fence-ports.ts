@@ -1,4 +1,5 @@
-/** Two optional capabilities of a destination: a write fence in the cluster, and the takeover of an ordinary topic. */
+/** A destination's optional write fence in the cluster, and its takeover of an ordinary topic. */
+import type { ReplacementEvidence } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { AclBinding } from './acl-ports.ts'
 import type { ReleaseChecks } from './refused-configs.ts'
@@ -83,8 +84,8 @@ export interface FenceAdmin {
 /** Turns a topic that has records into a mirror. Any process may repeat a call, which rejects with its blocker. */
 export interface Takeover {
   /**
-   * Fences a topic whose mirror record is durable. This node becomes the leader in new leader epochs, so that consumers
-   * detect a later truncation.
+   * Fences a topic whose mirror record is durable. A node that can truncate becomes the leader in new leader epochs, so
+   * that consumers detect the truncation.
    */
   takeOver(topicId: Uuid): Promise<void>
   /** Makes the transaction coordinators abort these producers' transactions in the topic, so the producers notice. */
@@ -93,11 +94,43 @@ export interface Takeover {
   appendAbortMarkers(topicId: Uuid, partition: number): Promise<number>
   /** Present if other brokers lead ordinary topics, and can regain the leadership after a takeover. */
   readonly transfer?: LeadershipTransfer | undefined
+  /** Present if the nodes lead no partition, so that they can neither refuse a marker nor remove one. */
+  readonly adoption?: Adoption | undefined
+  /** The configs that the topic overrides. */
+  configKeysOf(topicId: Uuid): readonly string[]
+  /** Deletes the topic with this id. Resolves when `Destination.topicById` no longer shows it. */
+  removeReplaced(topic: { readonly name: string; readonly topicId: Uuid }, evidence: ReplacementEvidence): Promise<void>
+}
+
+export interface AdoptedLogs {
+  readonly topicId: Uuid
+  /** Where mirroring continues; index = partition. */
+  readonly endOffsets: readonly number[]
+  /** When the restore or the reverse began. It tells a repeated call from the next takeover. */
+  readonly sinceMs: number
+}
+
+/** The steps with which a client of the cluster continues a log that others have written. */
+export interface Adoption {
+  /** Reads the topic again, and resolves to why it cannot become a mirror, with the remedy. Changes nothing. */
+  refusal(topicId: Uuid): Promise<string | undefined>
+  /** The producers whose transactions can still append a marker. Rejects unless the logs are fully replicated. */
+  pendingTransactions(topicId: Uuid): Promise<ReadonlySet<bigint>>
+  /** Lets the appender continue at these offsets. From then on, the fence also replaces a cutover's write block. */
+  adopt(logs: AdoptedLogs): Promise<void>
+}
+
+/** What the peer must know before it requests a reverse. Each is a clause with its remedy. */
+export interface ReverseLimits {
+  /** Why no topic of this cluster can become a mirror. */
+  readonly blocker?: string | undefined
+  /** Why the write fence stops no producer. */
+  readonly weakness?: string | undefined
 }
 
 /** The steps before `takeOver` that keep the time without a writable topic short. */
 export interface LeadershipTransfer {
-  /** Starts to copy the topic to this node while clients still write. Resolves at once, to the blocker if any. */
+  /** Prepares while clients still write, as by copying the topic to this node. Resolves at once, to the blocker if any. */
   stage(topicId: Uuid): Promise<string | undefined>
   /** Gives a writable topic to the other brokers, by the plan of its handover. It undoes `stage`. */
   unstage(request: {

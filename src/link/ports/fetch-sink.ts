@@ -35,12 +35,14 @@ export interface FetchedBatches {
   /** The broker that responded. Each replica is compacted on its own, so an offset gap says nothing about another. */
   readonly replica: number
   readonly isFromLeader: boolean
+  /** The monotonic time at which the source still had the offsets of the last call, if a fetch has found that. */
+  readonly unchangedAtMs?: number | undefined
   /** The monotonic time at which the request was sent. The offsets are no older. */
   readonly sentMs: number
   /** The monotonic time at which the response arrived. */
   readonly receivedMs: number
   /** Returns `records` to the fetcher before `onBatches` settles, so that a long call delays no other partition. */
-  readonly release?: () => void
+  readonly release?: (() => void) | undefined
 }
 
 export type TransientFetchError =
@@ -68,7 +70,7 @@ export type SinkDecision = 'continue' | 'stop' | { readonly retryAfterMs: number
 export interface FetchSink {
   /** Source topic id that this mirror is bound to; undefined if the source has none. */
   readonly topicId: Uuid | undefined
-  /** The fetcher calls this before every fetch. */
+  /** The fetcher calls this before the first fetch that follows a call of another method. */
   position(): FetchPosition
   /**
    * The response to OffsetForLeaderEpoch for `lastSourceEpoch`. The fetcher sends that request before the first fetch
@@ -82,7 +84,7 @@ export interface FetchSink {
   onEpochsUnavailable(): Promise<SinkDecision>
   /**
    * The fetcher delivers no more of this partition until the call settles, which is the backpressure. It is called for
-   * every response with records or changed offsets, and about once a second for other responses.
+   * every response with records or changed offsets, and every one to five seconds otherwise.
    */
   onBatches(batches: FetchedBatches): Promise<SinkDecision>
   /** A problem of this partition; the fetcher backs off and retries on 'continue'. */

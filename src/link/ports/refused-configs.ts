@@ -1,5 +1,6 @@
 /** The topic configs that a destination refuses when a write fence is removed, and the words for them. */
 
+import { RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { coded, type Warning } from '../../core/warnings.ts'
 
@@ -46,3 +47,11 @@ export const blockerText = (blocker: RefusedConfig): string =>
   `the write fence cannot be removed, because ${refusalText([blocker], 'keeps')}`
 
 export const REFUSAL_REMEDY = "Change the source topic's config, or the destination's config or policy that conflicts"
+
+/** For an attempt to set configs that the link copies from the source. */
+export const copiedConfigRemedy = (keys: readonly string[]): string =>
+  "Change the source topic's config instead." +
+  (RETENTION_KEYS.some(key => keys.includes(key))
+    ? " To give the link's mirrors their own retention, first remove retention.ms and retention.bytes from the link " +
+      'property topic.config.sync.include.'
+    : '')

@@ -145,6 +145,10 @@ export interface SourceAdmin {
    * what the source does not support or permit.
    */
   lastTimestamps(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<bigint, number>>
+  /** The transactions that have yet to write a marker. Omits what the source does not support or permit. */
+  unfinishedTransactions(
+    signal: AbortSignal,
+  ): Promise<readonly { transactionalId: string; topics: readonly string[] }[]>
   /** The users that the link authenticates as, without `User:`. Empty if its credentials do not reveal one. */
   ownUserNames(): Promise<readonly string[]>
   scramUsers(signal: AbortSignal): Promise<ScramUsers>

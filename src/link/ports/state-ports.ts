@@ -32,6 +32,8 @@ export interface StateLeadership {
   readonly position: number
   /** Resolves when this node has replayed everything below `position`. Rejects after a timeout. */
   reached(position: number): Promise<void>
+  /** Resolves when this node has replayed everything that was durable at the call. Rejects after a timeout. */
+  caughtUp(): Promise<void>
   /** Passes the leadership to an in-sync node that was not tried yet. Resolves to false if there is none. */
   handOver(): Promise<boolean>
   /**

@@ -13,6 +13,8 @@ import type { LinkRuntime } from './link-runtime.ts'
 
 export interface ForwardedTopicParts extends Pick<EngineParts, 'desired' | 'clock' | 'logger'> {
   runtime(linkId: Uuid): LinkRuntime | undefined
+  /** Resolves when `desired` has every decision that was made before the call. */
+  caughtUp(): Promise<void>
 }
 
 /** How long after a hold the source's brokers may still enforce a write block that was removed. */
@@ -74,7 +76,7 @@ export class ForwardedTopic {
         const result = await this.#track(producer.send(topic, batch, interrupted))
         count?.(result.kind === 'written' ? result.baseOffset : undefined)
         if (result.kind === 'written' && this.#refused.size > 0) this.#endRefusal()
-        return result.kind === 'rejected' ? this.#explained(record, result, metrics) : result
+        return result.kind === 'rejected' ? await this.#explained(record, result, metrics) : result
       },
     }
   }
@@ -127,27 +129,34 @@ export class ForwardedTopic {
   }
 
   /** An authorization error would tell the producer that its own principal lacks a permission. */
-  #explained(
+  async #explained(
     record: MirrorRecord,
     result: Extract<ForwardResult, { kind: 'rejected' }>,
     metrics: PartitionMetrics | undefined,
-  ): ForwardResult {
+  ): Promise<ForwardResult> {
     const isDenied = DENIALS.has(result.errorCode)
     if (!isDenied && result.errorCode !== ErrorCode.POLICY_VIOLATION) return result
-    const nowMs = this.#parts.clock.monotonicMs()
-    // A cutover or a reverse blocks writes at the source, and the producer must outlast that.
-    // A node that does not know the partition yet has not replayed the state, and may have missed the hold too.
-    if (this.#held || !this.#following || !metrics || nowMs - this.#releasedMs < UNBLOCK_MS)
+    if (await this.#mayBeOwnBlock())
       return { kind: 'unsent', message: `${this.#subject(record)} is being switched over.` }
     const cause = isDenied
       ? `the link's principal may not write to source topic '${record.sourceTopic}'. ` +
         'Grant it WRITE at the source, or remove a DENY ACL that overrides the grant.'
       : `the source refuses writes: ${result.message}`
     const message = `${this.#subject(record)} cannot forward records, because ${cause}`
-    metrics.refusal = { atMs: nowMs, message: cause.replace(/\.$/, '') }
-    this.#refused.add(metrics)
+    if (metrics) {
+      metrics.refusal = { atMs: this.#parts.clock.monotonicMs(), message: cause.replace(/\.$/, '') }
+      this.#refused.add(metrics)
+    }
     this.#refusals.log({ topic: record.mirrorTopic, reason: message })
     return { ...result, errorCode: ErrorCode.POLICY_VIOLATION, message }
+  }
+
+  /** A cutover or a reverse blocks writes at the source, and the producer must outlast that. */
+  async #mayBeOwnBlock(): Promise<boolean> {
+    const isSwitching = (): boolean =>
+      this.#held !== undefined || !this.#following || this.#parts.clock.monotonicMs() - this.#releasedMs < UNBLOCK_MS
+    // A node that took the partition over after the drain may not have replayed the hold yet.
+    return isSwitching() || (await this.#parts.caughtUp().then(isSwitching, () => true))
   }
 
   #subject({ mirrorTopic }: MirrorRecord): string {

@@ -9,7 +9,7 @@ import { copiedTopicConfigs } from '../config/topic-rules.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
-import { fencedWritersOf, isOutage, trueConfigs } from '../remote/status/source-chain.ts'
+import { isOutage, mayHaveUnpublishedFence, trueConfigs } from '../remote/status/source-chain.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { linkFacts } from '../remote/topics/topic-facts.ts'
@@ -19,6 +19,8 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { SyncWrites } from '../state/sync-writes.ts'
 import { AclRefusals } from '../tasks/acls/acl-refusals.ts'
 import { isRefusal, syncAcls } from '../tasks/acls/acl-sync.ts'
+import { remoteFences } from '../tasks/acls/remote-fences.ts'
+import { unpublishedFences } from '../tasks/acls/unpublished-fences.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../tasks/groups/group-kinds.ts'
@@ -230,7 +232,6 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     unfollow: topicId => parts.topicConfigs.unfollow(topicId),
     updateFence: topicId => guarded(topicId, () => parts.topicConfigs.updateFence(topicId)),
   }
-  const isMirrored = (record: MirrorRecord) => stillMirrored(parts, record) !== undefined
   const changed = ({ mirrorTopic }: MirrorRecord, changes: ReadonlyMap<string, string | null>) =>
     logger.info('synced the topic configs of a mirror', { topic: mirrorTopic, ...Object.fromEntries(changes) })
   return async (mirrors, signal) => {
@@ -241,6 +242,10 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     if (isOutage(view) && view.contents === undefined) throw view.error
     const trueConfigsOf = ({ sourceTopic, sourceTopicId }: MirrorRecord) =>
       trueConfigs(view, { name: sourceTopic, topicId: sourceTopicId })
+    const isMirrored = (record: MirrorRecord) => {
+      const now = stillMirrored(parts, record)
+      return now !== undefined && !mayHaveUnpublishedFence(view, now)
+    }
     const { source } = link
     const { destination } = parts
     const of = { source, destination, topicConfigs, owned, isMirrored, trueConfigs: trueConfigsOf }
@@ -256,10 +261,10 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const filters = parseAclFilters(link.configs.must('acl.filters'))
     const view = await link.status.recent()
     if (isOutage(view) && view.contents === undefined) throw view.error
-    const fenceAtSource = (topic: string) => fencedWritersOf(view, topic)
     const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
-    const of = { linkId, source, configs, filters, refusals, withheldChanges, fenceAtSource, signal }
-    return await syncAcls({ ...parts, ...of })
+    const mayBeUnpublishedFence = unpublishedFences(parts, linkId, view)
+    const of = { linkId, source, configs, filters, refusals, withheldChanges, mayBeUnpublishedFence, signal }
+    return await syncAcls({ ...parts, ...of, fencesAtSource: remoteFences(parts.desired, link, view) })
   }
 }
 

@@ -1,4 +1,5 @@
 /** The context that the engine gives to operations, and the lookups that most of them start with. */
+
 import type { Warning } from '../../core/warnings.ts'
 import { linkError } from '../api/errors.ts'
 import { NotLinkCoordinator, type SourceCluster, SourceError } from '../ports/index.ts'
@@ -10,11 +11,13 @@ import type { MirrorTopicEvent } from '../state/records/mirror-topic-state.ts'
 import { transition } from '../state/transition.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { LinkRuntime } from './link-runtime.ts'
+import type { ThrottledCreations } from './throttled-creations.ts'
 
 export interface OperationContext extends EngineParts {
   runtime(linkId: LinkRecord['linkId']): LinkRuntime | undefined
   /** The deletions in flight, by link. The reconciler may begin one whose warnings a request is waiting for. */
   readonly linkDeletions: Map<LinkRecord['linkId'], Promise<Warning[]>>
+  readonly throttledCreations: ThrottledCreations
   /** Resolves when one reconciler round has applied the current records. */
   reconcile(): Promise<void>
   /** Resolves when the current state is published to other clusters. */

@@ -1,25 +1,14 @@
-/** What follows from the optional abilities of the destination: which actions and link properties it supports. */
+/** What follows from the optional abilities of the destination: which link properties and steps it supports. */
 
 import type { TruncationEvidence } from '../../core/evidence.ts'
-import { type MirrorAction, mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { Destination, DestinationAdmin, Takeover } from '../ports/index.ts'
+import type { MirrorRecord } from './records/mirror-record.ts'
 
-export type Abilities = Pick<Destination, 'appender' | 'takeover'>
-
-export const NO_TAKEOVER =
-  'this destination cannot truncate a topic and take it over as a mirror. To mirror in the other direction, ' +
-  'promote or fail over, then delete the outdated topic and create a mirror in its place'
-
-/** True if a topic that has records can become a mirror, as restores, repairs and reverses require. */
-export const canTakeOver = ({ appender, takeover }: Abilities): boolean =>
-  takeover !== undefined && appender.truncate !== undefined
-
-export const supportsAction = (destination: Abilities, action: MirrorAction): boolean =>
-  !mirrorActions[action].needsTakeover || canTakeOver(destination)
+type Abilities = Pick<Destination, 'appender'>
 
 /** Throws LINK_CONFIG_INVALID for a property that the destination cannot honor. */
 export function assertSupported({ appender }: Abilities, configs: LinkConfigs): void {
@@ -37,12 +26,7 @@ export function assertSupported({ appender }: Abilities, configs: LinkConfigs): 
   throw linkError('LINK_CONFIG_INVALID', { key, problem })
 }
 
-/** For the steps of an action that `supportsAction` has admitted, like `truncateLog`. */
-export function takeoverOf({ admin }: { readonly admin: () => DestinationAdmin }): Takeover {
-  const { takeover } = admin()
-  if (!takeover) throw new Error(NO_TAKEOVER)
-  return takeover
-}
+export const takeoverOf = ({ admin }: { readonly admin: () => DestinationAdmin }): Takeover => admin().takeover
 
 export async function truncateLog(
   { appender }: Abilities,
@@ -50,6 +34,16 @@ export async function truncateLog(
   offset: number,
   evidence: TruncationEvidence,
 ): Promise<void> {
-  if (!appender.truncate) throw new Error(NO_TAKEOVER)
+  if (!appender.truncate) throw new Error('this destination cannot truncate its logs')
   await appender.truncate(topicId, partition, offset, evidence)
+}
+
+/** Lets a client continue the logs of a decided restore. A failover that interrupts the restore needs that too. */
+export async function adoptRestored(
+  context: { readonly admin: () => DestinationAdmin },
+  { topicId, restore }: MirrorRecord,
+): Promise<void> {
+  if (!restore || restore.truncations.length === 0) return
+  const endOffsets = restore.truncations.map(({ offset }) => offset)
+  await takeoverOf(context).adoption?.adopt({ topicId, endOffsets, sinceMs: restore.sinceMs })
 }

@@ -39,6 +39,7 @@ function fixture(how: { term?: number; vacancy?: string; missingKey?: () => stri
       lateRequestsMs: 10_000,
       position: 0,
       reached: async () => {},
+      caughtUp: async () => {},
       propose: async () => {},
       onProposal: () => {},
       handOver: async () => {

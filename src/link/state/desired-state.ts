@@ -147,6 +147,16 @@ export class DesiredState {
     return undefined
   }
 
+  /** True once a restore has decided to delete the mirror's topic, and until the new mirror has replaced its record. */
+  isBeingReplaced({ mirrorTopic, topicId }: MirrorRecord): boolean {
+    return this.creationOf(mirrorTopic)?.replaces?.topicId === topicId
+  }
+
+  /** For the data path, which keeps the text of its key. */
+  sourceEpochs(keyText: string): SourceEpochsRecord | undefined {
+    return this.#epochs.get(keyText)
+  }
+
   epochRanges(topicId: Uuid, partition: number, sourceClusterId: string): readonly EpochRange[] {
     return this.#epochs.get(stateKeyText(sourceEpochsKey(topicId, partition, sourceClusterId)))?.ranges ?? []
   }

@@ -74,7 +74,7 @@ export class MirrorChanges {
     return this.#change(id, change, 'report') as Promise<MirrorRecord>
   }
 
-  /** Writes another node's proposal unchanged if `isAcceptable` still holds. Resolves to true if it was written. */
+  /** Writes a record, such as another node's proposal, unchanged if `isAcceptable` still holds. Resolves to true if it was written. */
   accept(id: MirrorId, record: StateRecord, isAcceptable: () => boolean): Promise<boolean> {
     return this.#queues.run(mirrorIdText(id), async () => {
       await this.#journal.certain()
@@ -149,6 +149,11 @@ export class MirrorChanges {
       const record = this.current(id)
       const next = decide(record)
       if (next === record) return record
+      // The deletion of the topic may be in flight, so nothing may make the topic writable.
+      if (this.#desired.isBeingReplaced(record)) {
+        const details = { action: 'truncate-and-restore', step: 'recopy', reason: 'the topic is being replaced' }
+        throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, ...details })
+      }
       if (next === undefined) await this.#journal.append([tombstone(mirrorKey(id.linkId, id.mirrorTopic))])
       else if (how === 'append') await this.#journal.append([mirrorStateRecord(next)])
       else await this.#journal.report([mirrorStateRecord(next)], leads => mirrorRefusal(this.#desired, leads, next))

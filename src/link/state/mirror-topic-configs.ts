@@ -216,7 +216,10 @@ export class MirrorTopicConfigs {
   }
 }
 
-function withConfigs(record: MirrorRecord, changes: readonly (readonly [string, string | null])[]): MirrorRecord {
+export function withConfigs(
+  record: MirrorRecord,
+  changes: readonly (readonly [string, string | null])[],
+): MirrorRecord {
   const trueConfigs = new Map(record.trueConfigs)
   for (const [key, value] of changes) {
     if (value === null) trueConfigs.delete(key)

@@ -2,7 +2,7 @@
  * What the engine refuses on a destination that cannot truncate, and how it follows the appender's results and choices.
  */
 
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { textsOf } from '../../core/warnings.ts'
@@ -31,22 +31,13 @@ async function mirroring(t: TestContext, configs: Record<string, string> = {}, f
   return { fixture, source, log, warnings, view, act }
 }
 
-test('reverse and restore are not offered or published, and are refused with an alternative', async t => {
-  const { fixture, warnings, view, act } = await mirroring(t, { 'link.mode': 'BIDIRECTIONAL' })
-  const assertRefused = async (action: MirrorAction) => {
-    for (const validateOnly of [true, false])
-      match((await act(action, validateOnly))?.errorMessage ?? '', /cannot truncate.*create a mirror in its place/)
-  }
-  match(textsOf(warnings).join(), /Reverse and truncate-and-restore are not available/)
-  deepEqual(view().allowedActions, ['promote', 'failover', 'pause', 'delete'])
-  await assertRefused('reverse-and-start-mirror')
-  await assertRefused('reverse-and-pause-mirror')
-  await act('failover')
-  await assertRefused('truncate-and-restore')
-  deepEqual([view().status, view().allowedActions], ['STOPPED', ['delete']])
+test('a reverse is offered and published', async t => {
+  const { fixture, warnings, view } = await mirroring(t, { 'link.mode': 'BIDIRECTIONAL' })
+  doesNotMatch(textsOf(warnings).join(), /not available/)
+  ok(view().allowedActions.includes('reverse-and-start-mirror'))
   const contents = new StatusContents()
   for (const record of fixture.cluster.statusRecords) contents.apply(decodeStatusRecord(record))
-  deepEqual([contents.links().length, contents.takesReverses], [1, false])
+  deepEqual([contents.links().length, contents.cluster?.takesReverses], [1, true])
 })
 
 test('the truncate policy is refused by a creation, a preflight and a change', async t => {

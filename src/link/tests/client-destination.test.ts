@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { condition } from '../../core/health-reasons.ts'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import { textsOf } from '../../core/warnings.ts'
+import { coded, textsOf } from '../../core/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { DestinationTopic, PlannedMirror } from '../ports/index.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
@@ -31,9 +31,11 @@ async function linked(t: TestContext) {
       conditions: (mirror?: unknown) => condition('VISIBLE_FILLERS', mirror !== undefined && adapter.fillers),
       fillers: { needConsent: false, accept: async () => {} },
       handOver: { ...destination.handOver, refusal: async () => adapter.refusal },
-      previewMirror: async ({ topic, source }: PlannedMirror) => [
-        source ? `${topic} ends at ${(await source.endOffsets()).get(0)}` : `${topic} is not read`,
-      ],
+      previewMirror: async ({ topic, source }: PlannedMirror) =>
+        coded(
+          'MIRROR_PREVIEW',
+          source ? `${topic} ends at ${(await source.endOffsets()).get(0)}` : `${topic} is not read`,
+        ),
     }
   }
   const engine = await fixture.start()
@@ -50,7 +52,7 @@ test('only a dry run lets the destination read the source for its preview', asyn
   const { engine } = await linked(t)
   const create = (validateOnly: boolean) => engine.createMirror('west', mirrorRequest('orders'), { validateOnly })
   const definition = { ...linkRequest('west'), newMirrors: [mirrorRequest('orders')], deletedTopics: new Set<string>() }
-  deepEqual((await engine.checkDefinition(definition)).mirrorPreviews, ['orders ends at 3'])
+  deepEqual(textsOf((await engine.checkDefinition(definition)).mirrorPreviews), ['orders ends at 3'])
   deepEqual(textsOf((await create(true)).warnings), ['orders ends at 3'])
   deepEqual(textsOf((await create(false)).warnings), ['orders is not read'])
 })

@@ -143,6 +143,18 @@ test("a mirror's own retention explains only the records that have expired", asy
   match((await act('promote', false))?.errorMessage ?? '', /group billing: The group would skip offsets 1 to 1/)
 })
 
+test('retention.bytes explains a deletion only if the log can have reached that size', async t => {
+  const batches = (nowMs: number) => [0, 1, 2, 3].map(offset => datedBatch(offset, nowMs))
+  const { fixture, topic, log, codes } = await mirroring(t, OWN_RETENTION, batches)
+  const keep = (bytes: number) =>
+    fixture.cluster.alterConfigs(topic.topicId, new Map([['retention.bytes', `${bytes}`]]))
+  keep(100)
+  log.logStartOffset = 2
+  deepEqual(await codes(), [])
+  log.logStartOffset = 4
+  deepEqual(await codes(), ['RECORDS_DELETED_EARLY'])
+})
+
 test('no retention explains the old keys that a compacted mirror lacks', async t => {
   const { fixture, topic, log, codes, verify } = await mirroring(t, OWN_RETENTION)
   fixture.cluster.alterConfigs(topic.topicId, new Map([['cleanup.policy', 'compact']]))

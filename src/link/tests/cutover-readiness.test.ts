@@ -13,7 +13,7 @@ import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
 import { type AclBinding, SourceError } from '../ports/index.ts'
-import { allowEveryone, denyWrites, markerOf } from '../tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites, markerOf } from '../ports/write-block-acls.ts'
 
 const selection = { pattern: '.*' }
 const autoCreating = {
@@ -191,10 +191,7 @@ test('a cutover polls for new topics, and names those that stay behind', async (
 
 test('a topic does not stay behind while the link is creating its mirror', async () => {
   const fixture = await mirroring(autoCreating)
-  // The first request only validates the topic, before the intent is recorded.
-  fixture.cluster.beforeCreation = async () => {
-    fixture.cluster.beforeCreation = () => new Promise(() => {})
-  }
+  fixture.cluster.beforeCreation = () => new Promise(() => {})
   fixture.source.addTopic('app-new', 1)
   fixture.engine.runTask('west', 'AutoCreateMirror')
   await run(fixture, 1)
@@ -677,6 +674,8 @@ test('a link that is no super user, and reads a topic without an ACL, shows that
   fixture.cluster.deniesWithoutAcl = true
   source.admin.ownUsers = ['link']
   const statusNow = async () => (await report(fixture)).of('acls').split(' ')[0]
+  equal(await statusNow(), 'FAILED', 'the source has no ACLs')
+  source.acls = { kind: 'acls', acls: [allowEveryone('audit')] }
   equal(await statusNow(), 'WARNING', 'the link may be a super user')
   source.admin.hasAlter = false
   equal(await statusNow(), 'FAILED')

@@ -54,6 +54,26 @@ test('with keep_retention nothing will be deleted: the topic gets retention for 
   await fixture.engine.stop()
 })
 
+for (const validateOnly of [true, false])
+  test(`a failover ${validateOnly ? 'previews' : 'overrides'} a retention that the node has not polled yet`, async () => {
+    const fixture = await mirroring()
+    const { cluster } = fixture
+    const topic = cluster.topicNamed('orders')
+    ok(topic)
+    cluster.alterConfigs(topic.topicId, new Map([['retention.ms', '-1']]))
+    cluster.onConfigRefresh = topicId => {
+      cluster.onConfigRefresh = undefined
+      cluster.alterConfigs(topicId, new Map([['retention.ms', '1000']]))
+    }
+    const row = await failOver(fixture, { validateOnly, keepRetention: !validateOnly })
+    deepEqual(
+      [row.retentionBytesAtRisk, overrides(fixture)],
+      validateOnly ? [3000, [['retention.ms', '1000']]] : [0, [['retention.ms', '-1']]],
+    )
+    equal(cluster.onConfigRefresh, undefined)
+    await fixture.engine.stop()
+  })
+
 test('the link may ask for it, and a request may ask for the opposite', async () => {
   const fixture = await mirroring({ 'mirror.keep.retention.on.failover': 'true' })
   equal((await failOver(fixture, { validateOnly: true })).retentionBytesAtRisk, 0)

@@ -158,6 +158,7 @@ test('partitions that somebody moved to other brokers are given up: the mirror f
   const [row] = await action(fixture, 'failover')
   equal(row?.errorCode, null)
   deepEqual(textsOf(row?.warnings), [
+    'the mirror has failed, so the last known lag omits the records that the source received since',
     "2 of 2 partitions of 'orders' were reassigned away from the Lockstep nodes. Their logs are left unchanged",
     'the kill switch or an operator has already released the topic, so its configs and ACLs are left unchanged',
   ])

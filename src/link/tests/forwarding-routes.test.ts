@@ -8,6 +8,7 @@ import { ErrorCode } from '../../protocol/errors.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
 import { assertNodesSupport } from '../operations/links/older-nodes.ts'
 import { assertSupported } from '../state/abilities.ts'
 
@@ -72,6 +73,29 @@ test("the source's denial names the link's principal, and is retriable during a 
   equal((await result).kind, 'unsent')
   await promoted
   await engine.stop()
+})
+
+test('a node that is behind with the state lets the producer retry a denial, which may be that of a cutover', async t => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  t.after(() => nodes.stop())
+  await nodes.engines[1].createLink(linkRequest('west', ON), { validateOnly: false, validateLink: false })
+  nodes.source.addTopic('orders', 2)
+  await nodes.engines[1].createMirror('west', mirrorRequest('orders'))
+  await nodes.mirrorAll()
+  nodes.source.produce = async () => denial
+  const send = async () => {
+    const route = nodes.engines[2].forwarding.route(nodes.cluster.topicNamed('orders')?.topicId ?? '')
+    ok(route?.kind === 'open')
+    const sent = route.send({ partition: 1, records: batchAt(0, 1), timeoutMs: 1000, sendWithinMs: 1000, sender: 0 })
+    await nodes.advance(8000)
+    return (await sent).kind
+  }
+  nodes.behind.add(2)
+  await nodes.engines[1].createLink(linkRequest('east'), { validateOnly: false, validateLink: false })
+  equal(await send(), 'unsent')
+  nodes.catchUp(2)
+  equal(await send(), 'rejected')
 })
 
 test("the source's denial makes the mirror unhealthy until a batch is accepted, or for five minutes", async () => {

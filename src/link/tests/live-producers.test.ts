@@ -96,5 +96,8 @@ test('records that the old source mirrors back are not stranded, but its own lat
   east.write('orders', batchAt(7, 2))
   await fixture.pass(8000)
   equal(count(), 2)
+  // East is the primary, so the producers must not be sent to west.
+  const [reason] = west.engine.describeMirror('twin', 'orders').health.reasons
+  match(reason?.message ?? '', /that this cluster lacks\. Each cluster has been the primary/)
   await fixture.stop()
 })

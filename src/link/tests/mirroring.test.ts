@@ -160,7 +160,12 @@ test('a recreated source topic stops at once and fails after the retry timeout, 
   ok(topic)
   const error = { kind: 'topic-id-changed', expected: topic.topicId, found: 'new' as never } as const
   await fixture.source.reportError(error)
-  equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
+  const { status, health } = fixture.engine.describeMirror('west', 'orders')
+  deepEqual([status, health.reasons[0]?.code], ['ACTIVE', 'PARTITION_BLOCKED'])
+  match(
+    health.reasons[0]?.message ?? '',
+    /recreated\. If this persists, fail over .* delete the mirror and create it again$/,
+  )
   await fixture.clock.advance(40_000)
   await fixture.start()
   await fixture.clock.advance(21_000)

@@ -193,6 +193,8 @@ test('a failover reports a leader conflict that lasts', async () => {
   await nodes.advance(3000)
   const [row] = await failedOver
   match(row?.errorMessage ?? '', /accepted but has not finished.*orders-1 is led by 1 now/)
+  const { level, reasons } = nodes.engines[1].describeMirror('west', 'orders').health
+  deepEqual([level, reasons[0]?.code], ['UNHEALTHY', 'STOP_BLOCKED'])
   changeLeader(nodes, 0)
   await nodes.advance(1000)
   equal(nodes.engines[1].describeMirror('west', 'orders').status, 'STOPPED')

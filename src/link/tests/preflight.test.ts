@@ -176,6 +176,33 @@ test('the syncs that a link asks for are tried', async () => {
   await fixture.engine.stop()
 })
 
+test("a link can copy another link's connection, but cannot send its credentials elsewhere", async () => {
+  const { fixture, create } = await started()
+  const security = { 'security.protocol': 'SSL', 'ssl.keystore.location': '/etc/lockstep/links/client.pem' }
+  await create({ ...security, 'request.timeout.ms': '7000', 'mirror.keep.retention.on.failover': 'true' })
+  const copy = (configs: Record<string, string>, connectionFrom = 'west') =>
+    fixture.engine.createLink(
+      { ...linkRequest('clone'), configs: new Map(Object.entries(configs)), connectionFrom },
+      { validateOnly: false, validateLink: true },
+    )
+  for (const configs of [
+    { 'metadata.broker.list': 'other:9092' },
+    { 'ssl.endpoint.identification.algorithm': '' },
+    { 'link.mode': 'BIDIRECTIONAL', 'remote.rest.servers': 'other:8090' },
+  ])
+    await rejects(copy(configs), code('LINK_CONNECTION_NOT_COPIED'))
+  await rejects(copy({}, 'absent'), code('LINK_NOT_FOUND'))
+  const original = fixture.source.opened.at(-1)
+  await copy({ 'cluster.link.prefix': 'clone.' })
+  const copied = fixture.source.opened.at(-1)
+  deepEqual([copied?.linkName, copied?.security], ['clone', original?.security])
+  deepEqual(
+    [...fixture.engine.describeDefinition('clone').configs.keys()],
+    ['bootstrap.servers', 'cluster.link.prefix', 'request.timeout.ms', ...Object.keys(security).sort()],
+  )
+  await fixture.engine.stop()
+})
+
 test('no secret is in any message of a preflight', async () => {
   const { fixture, preflight } = await started()
   fixture.source.failure = { failure: 'login', message: 'the source says: invalid credentials' }

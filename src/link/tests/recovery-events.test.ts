@@ -3,7 +3,7 @@ import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textsOf } from '../../core/warnings.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 
@@ -57,6 +57,21 @@ test('a topic whose name is taken holds the point back, also after a restart', a
     await fixture.failOver()
     equal(fixture.offsetOf(), 100)
   }
+})
+
+test('a topic whose mirror is still being created holds the point back', async () => {
+  const fixture = await RecoveryFixture.start(AUTO_CREATE)
+  const creation = Promise.withResolvers<void>()
+  fixture.cluster.beforeCreation = () => creation.promise
+  workInto(fixture, 'new-invoices')
+  await fixture.pass(95)
+  deepEqual(pointOf(fixture)?.heldBackBy, ['new-invoices (no mirror)'])
+  fixture.source.stalled.add('new-invoices')
+  creation.resolve()
+  await fixture.pass(35)
+  fixture.loseSource()
+  await fixture.failOver({}, ['orders', 'invoices', 'new-invoices'])
+  equal(fixture.offsetOf(), 100)
 })
 
 test('an empty topic without a mirror holds nothing back', async () => {
@@ -115,6 +130,37 @@ for (const [event, stale, happen] of [
     equal(fixture.offsetOf(), 150)
   })
 
+test("a round that begins while a new mirror's record is written does not cover that mirror", async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.addTopic('refunds', 1).partitions[0]?.append(batchAt(0, 5))
+  const { nowMs } = fixture.clock
+  // The record is dated a minute before it is applied.
+  fixture.clock.nowMs = () => nowMs.call(fixture.clock) - 60_000
+  const created = fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  await created.finally(() => Object.assign(fixture.clock, { nowMs }))
+  deepEqual([pointOf(fixture)?.ageMs, pointOf(fixture)?.heldBackBy], [null, ['refunds']])
+  await fixture.pass(35)
+  equal(typeof pointOf(fixture)?.ageMs, 'number')
+})
+
+for (const restarts of [false, true])
+  test(`a round that began before a new mirror's record stays the point of the others${restarts ? ', also after a restart' : ''}`, async () => {
+    const fixture = await RecoveryFixture.start()
+    fixture.source.addTopic('refunds', 1).partitions[0]?.append(batchAt(0, 5))
+    fixture.source.stalled.add('refunds')
+    await fixture.pass(60, 30)
+    const { nowMs } = fixture.clock
+    fixture.clock.nowMs = () => nowMs.call(fixture.clock) - 60_000
+    const created = fixture.engine.createMirror('west', mirrorRequest('refunds'))
+    await created.finally(() => Object.assign(fixture.clock, { nowMs }))
+    await lag(fixture)
+    if (restarts) await fixture.start()
+    equal(pointOf(fixture)?.ageMs, null)
+    const row = await fixture.failOver({}, ['orders', 'invoices', 'refunds'])
+    match(warnings(row), /newer than the recovery point: refunds/)
+    equal(fixture.offsetOf(), 100)
+  })
+
 test('the age is unknown as soon as a first copy begins, and while a progress topic is paused', async () => {
   const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'positions' }, ['positions'])
   fixture.source.addTopic('refunds', 1)
@@ -158,6 +204,16 @@ test('a Streams application is told that its state is not rewound', async () => 
     ['"billing"'],
   )
 })
+
+for (const [event, configs, named] of [
+  ['is a progress topic', { 'mirror.progress.topics': 'billing-seen-changelog' }, ['billing-seen-changelog']],
+  ['is not in the request', {}, []],
+] as const)
+  test(`a Streams application is warned if its changelog ${event}`, async () => {
+    const fixture = await RecoveryFixture.start(configs, ['billing-seen-changelog'])
+    await lag(fixture)
+    match(warnings(await fixture.failOver({}, ['orders', 'invoices', ...named])), /Streams application "billing"/)
+  })
 
 test('a group that began at the latest offset of a quiet partition does not return to its old records', async () => {
   const fixture = await RecoveryFixture.start({}, ['quiet'])

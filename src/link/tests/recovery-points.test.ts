@@ -53,6 +53,45 @@ test('a group returns to the commit whose output is mirrored, with or without th
   }
 })
 
+test("a sync that commits during a dry run is not taken for a client's commit", async () => {
+  const fixture = await RecoveryFixture.start()
+  const open = fixture.cluster.destination.bind(fixture.cluster)
+  let [reads, overtaken] = [0, 0]
+  fixture.cluster.destination = process => {
+    const destination = open(process)
+    const offsets: typeof destination.groups.offsets = async group => {
+      if (++reads === overtaken) {
+        fixture.work(10)
+        await fixture.mirrorAll()
+        fixture.engine.runTask('west', 'ConsumerOffsetSync')
+        await fixture.mirrorAll()
+      }
+      return await destination.groups.offsets(group)
+    }
+    return { ...destination, groups: { ...destination.groups, offsets } }
+  }
+  await fixture.start()
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  await fixture.pass(65)
+  const before = reads
+  await fixture.failOver({ validateOnly: true })
+  // The last read of the next dry run.
+  overtaken = reads + (reads - before)
+  const row = await fixture.failOver({ validateOnly: true })
+  equal(fixture.offsetOf(), 410)
+  doesNotMatch(warnings(row), /are not rewound/)
+})
+
+test('the last known lag of a failed mirror is reported as outdated', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.topics.delete('orders')
+  fixture.source.addTopic('orders', 1)
+  await fixture.pass(65)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'FAILED')
+  match(warnings(await fixture.failOver({ validateOnly: true })), /has failed, so the last known lag omits/)
+})
+
 test('on a healthy link, the groups get the commits of the final sync', async () => {
   const fixture = await RecoveryFixture.start()
   fixture.work(50)
@@ -281,7 +320,10 @@ test('a group that the link had not read before keeps its offset, with a warning
   const change = { name: 'consumer.offset.group.filters', operation: 'SET', value } as const
   await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
   await fixture.pass(30)
-  match(warnings(await fixture.failOver()), /does not know where these groups were at that time: secret-old\. Output/)
+  match(
+    warnings(await fixture.failOver()),
+    /does not know where these groups were at the recovery point: secret-old\. Output/,
+  )
   deepEqual([fixture.offsetOf(), fixture.offsetOf('secret-old')], [100, 400])
 })
 

@@ -8,7 +8,7 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import type { FenceAcl } from '../ports/index.ts'
-import { denyWrites, markerOf } from '../tasks/acls/write-block-acls.ts'
+import { denyWrites, markerOf } from '../ports/write-block-acls.ts'
 
 const overridden = new Map([
   ['max.message.bytes', '78'],
@@ -115,6 +115,22 @@ test('a DENY that the operator deletes after a restore ends with the fence that 
   await request(east, 'failover')
   await fixture.pass(1000)
   deepEqual([east.status('orders'), fence.acls.get('orders')], ['STOPPED', []])
+  await fixture.stop()
+})
+
+test('the reason of a cancelled restore has the warnings of the release', async () => {
+  const fixture = await diverged()
+  const { east, west } = fixture
+  await request(east, 'truncate-and-restore')
+  await fixture.pass(1000)
+  await request(east, 'failover')
+  await fixture.pass(1000)
+  west.cluster.fence.override(overridden)
+  west.cluster.fence.warnings = ['broker 2 is late']
+  west.process.failNext('take over', new Error('a copy is being made'))
+  await request(west, 'truncate-and-restore')
+  await request(west, 'failover')
+  match(west.engine.describeMirror('twin', 'orders').reason ?? '', /; broker 2 is late$/)
   await fixture.stop()
 })
 

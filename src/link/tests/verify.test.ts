@@ -58,6 +58,18 @@ test('an active mirror is equal to its source up to what both have', async () =>
   await fixture.engine.stop()
 })
 
+test('a sample compares the last offsets that both logs have, or all of a shorter log', async () => {
+  const fixture = await mirroring('orders')
+  fixture.source.topics.get('orders')?.partitions[0]?.append(batchAt(14, 5))
+  const sampled = async (lastOffsets: number) => {
+    const [orders] = (await verify(fixture, requested(['orders'], { lastOffsets }))).topics[0]?.partitions ?? []
+    return [orders?.state, orders?.fromOffset, orders?.toOffset, orders?.comparedBatches]
+  }
+  deepEqual(await sampled(2), ['EQUAL', 12, 14, 1])
+  deepEqual(await sampled(1000), ['EQUAL', 0, 14, 3])
+  await fixture.engine.stop()
+})
+
 test('a transaction that has ended at the source and is open in the mirror is a difference', async () => {
   const fixture = await mirroring('orders')
   const source = fixture.source.topics.get('orders')?.partitions[0]

@@ -22,6 +22,8 @@ export interface EventSamplerOptions {
   readonly events: EventLog
   readonly links: () => readonly LinkView[]
   readonly mirrors: () => readonly SampledMirror[]
+  /** The number of mirrored partitions, each of which a sample visits. */
+  readonly partitions: () => number
   /** Called only while there are subscribers. */
   readonly lags: (mirror: SampledMirror) => LagSummary
   readonly clock: Clock
@@ -53,7 +55,7 @@ export class EventSampler {
     const { events, clock } = this.#options
     if (events.hasListeners || clock.monotonicMs() >= this.#dueMs) {
       this.check()
-      this.#dueMs = clock.monotonicMs() + scanPeriodMs(quietPeriodMs, this.#statuses.size) - periodMs
+      this.#dueMs = clock.monotonicMs() + scanPeriodMs(quietPeriodMs, this.#options.partitions()) - periodMs
     }
     if (!this.#stopped) this.#timer = clock.after(events.hasListeners ? periodMs : quietPeriodMs, () => this.start())
   }

@@ -1,7 +1,7 @@
 /** Gathers what `mirrorHealth` decides from: the record, the metadata, the leaders' reports and the link's tasks. */
 
 import { type Condition, condition } from '../../core/health-reasons.ts'
-import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import type { MirrorHealth } from '../api/health-api.ts'
 import type { TaskError } from '../api/statuses.ts'
 import { taskRows, tasksWhere } from '../api/task-rows.ts'
@@ -59,12 +59,14 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
   const chain = chains.of(record)
   const link = live.runtime?.health
   const waiting = pendingReason(record, live)
+  const blocker = record.stopping && live.runtime?.stopBlockers.get(topicId)
   const refused = destination.fence?.releases.refused(topicId) ?? []
-  const { records: stranded = 0, mayBeRetried } = live.runtime?.stranded.of(record) ?? {}
+  const { records: stranded = 0, mayBeRetried, bothStopped } = live.runtime?.stranded.of(record) ?? {}
   const conditions = [
     ...destination.conditions({ topicId, name: mirrorTopic, isStopped: state === 'STOPPED' }).map(withEffect),
     ...(live.runtime?.comparison.of(record) ?? []),
     ...condition('MIRROR_FAILED', state === 'FAILED' && failureOf(record)),
+    ...condition('STOP_BLOCKED', blocker && `the topic is not writable yet: ${blocker}`),
     ...condition('TOMBSTONES_AT_RISK', tombstoneRisk(context, record, live)),
     ...condition('MIRROR_LOOP', state === 'ACTIVE' && chain.isLoop && loopMessage(mirrorTopic, chain)),
     ...condition(
@@ -88,7 +90,8 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
       code: 'STRANDED_RECORDS',
       message:
         `the old source has ${counted(stranded, 'record')} that this cluster lacks. ` +
-        `Move the remaining producers to this cluster, then copy the records${mayBeRetried ? `. ${RETRIED_RECORDS}` : ''}`,
+        (bothStopped ? CHOOSE_STANDBY : 'Move the remaining producers to this cluster, then copy the records') +
+        (mayBeRetried ? `. ${RETRIED_RECORDS}` : ''),
     })
   return conditions
 }

@@ -1,5 +1,5 @@
 /** Lag history and catch-up estimates of a mirror whose two partitions are led by different nodes. */
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
@@ -85,4 +85,19 @@ test('a leader that stops reporting causes a gap, not false progress or a throug
   fixture.silent.clear()
   await steps(1)
   deepEqual(history.samples('west', 'orders').at(-1), { timeMs: fixture.clock.nowMs(), lag: 60, bytesPerSecond: null })
+})
+
+test("a link's estimate counts the mirrors whose lag does not shrink, while the others catch up", async t => {
+  const { fixture, engine, history, steps } = await backfill(t)
+  const [growing] = fixture.source.addTopic('clicks', 1).partitions
+  ok(growing)
+  growing.append(batchAt(0, 1), batchAt(1, 1))
+  growing.from = offset => growing.batches[offset] ?? Buffer.alloc(0)
+  await engine.createMirror('west', mirrorRequest('clicks'))
+  for (let offset = 2; offset < 12; offset += 2) {
+    growing.append(batchAt(offset, 1), batchAt(offset + 1, 1))
+    await steps(1)
+  }
+  const { state, stuckMirrorCount } = history.catchUp('west') ?? {}
+  deepEqual([history.catchUp('west', 'clicks')?.state, state, stuckMirrorCount], ['NOT_SHRINKING', 'CATCHING_UP', 1])
 })

@@ -81,9 +81,15 @@ export class LagHistory implements LagHistoryApi {
   catchUp(link: string, topic?: string): CatchUpView | null {
     const { series, mirrors } = this.#find(link, topic)
     const atMs = this.#parts.clock.monotonicMs()
-    const readings = mirrors.filter(isMirrored).map(record => readLag(this.#parts, record))
+    const readings = mirrors.filter(isMirrored).map(record => ({ ...readLag(this.#parts, record), id: record.topicId }))
     const backlog = topic === undefined ? linkBacklog(readings) : readings[0]
-    return backlog ? (series?.estimator ?? new CatchUpEstimator()).estimate(backlog, atMs) : null
+    const estimate = backlog ? (series?.estimator ?? new CatchUpEstimator()).estimate(backlog, atMs) : null
+    if (topic !== undefined || (estimate?.state !== 'CATCHING_UP' && estimate?.state !== 'ESTIMATING')) return estimate
+    // The sum shrinks as long as the other mirrors catch up faster than one falls behind.
+    const stuckMirrorCount = readings.filter(
+      reading => this.#series.get(reading.id)?.estimator.estimate(reading, atMs)?.state === 'NOT_SHRINKING',
+    ).length
+    return stuckMirrorCount > 0 ? { ...estimate, stuckMirrorCount } : estimate
   }
 
   #find(link: string, topic: string | undefined): { series?: Series | undefined; mirrors: MirrorRecord[] } {

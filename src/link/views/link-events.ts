@@ -27,6 +27,7 @@ export class LinkEvents implements EventsApi {
       events: this.#log,
       links: () => [...desired.links()].map(link => linkView(context, link)),
       mirrors: () => [...desired.mirrors()].map(record => shownMirror(context, record)),
+      partitions: () => [...desired.mirrors()].reduce((sum, { startOffsets }) => sum + startOffsets.length, 0),
       lags: ({ linkName, mirrorTopicName }) => {
         const link = desired.linkByName(linkName)
         const record = link && desired.mirror(link.linkId, mirrorTopicName)

@@ -17,6 +17,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly forwardingRisks?: readonly string[]
   /** Describes how the recovery point misses the link's objective. */
   readonly missedObjective?: string | undefined
+  /** Describes the mirror topics whose creation waits for a quota. */
+  readonly throttledCreations?: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -39,6 +41,8 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     found.set('FORWARDING_AT_RISK', empty('FORWARDING_AT_RISK', link.forwardingRisks.join(' ')))
   if (link.missedObjective !== undefined)
     found.set('RECOVERY_POINT_TOO_OLD', empty('RECOVERY_POINT_TOO_OLD', link.missedObjective))
+  if (link.throttledCreations !== undefined)
+    found.set('CREATION_THROTTLED', empty('CREATION_THROTTLED', link.throttledCreations))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

@@ -40,6 +40,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       mirrors: shown,
       forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
       missedObjective: recoveryPoint && missedObjective(recoveryPoint),
+      throttledCreations: context.throttledCreations.describe(link.linkId),
       cutover: runningCutoverText(link.cutover),
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),

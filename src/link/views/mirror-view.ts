@@ -14,7 +14,7 @@ import type {
 } from '../api/engine-api.ts'
 import { conditionOf } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
-import { NO_TAKEOVER, supportsAction } from '../state/abilities.ts'
+import type { OperationContext } from '../runtime/operation-context.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { allowedActionsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
@@ -35,7 +35,7 @@ import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
 import { produceTraffic } from './traffic-view.ts'
 
-export type ViewParts = HealthParts
+export type ViewParts = HealthParts & Pick<OperationContext, 'throttledCreations'>
 
 export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView {
   const live = liveOf(context, record)
@@ -72,23 +72,14 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
 }
 
 /** Omits what needs the other half of a link where there is none. */
-function actionsOf(
-  { desired, destination }: ViewParts,
-  record: MirrorRecord,
-): Pick<MirrorView, 'allowedActions' | 'refusedActions'> {
+function actionsOf({ desired }: ViewParts, record: MirrorRecord): Pick<MirrorView, 'allowedActions'> {
   if (record.stopping !== undefined) return { allowedActions: ['failover', 'delete'] }
   // The repair of a failed mirror works on any link.
   const lacksPeer = record.state !== 'FAILED' && desired.link(record.linkId)?.mode !== 'BIDIRECTIONAL'
-  const { allowedActions = [], refused } = Object.groupBy(
-    allowedActionsOf(record).filter(
-      action => action === 'delete' || !(lacksPeer && mirrorActions[action].bidirectional),
-    ),
-    action => (action === 'delete' || supportsAction(destination, action) ? 'allowedActions' : 'refused'),
+  const allowedActions = allowedActionsOf(record).filter(
+    action => action === 'delete' || !(lacksPeer && mirrorActions[action].bidirectional),
   )
-  return {
-    allowedActions,
-    ...(refused && { refusedActions: refused.map(action => ({ action, reason: NO_TAKEOVER })) }),
-  }
+  return { allowedActions }
 }
 
 /** Sorted by name. An undefined `linkId` or `status` matches all. */

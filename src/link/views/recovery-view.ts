@@ -9,7 +9,6 @@ import type { OperationContext } from '../runtime/operation-context.ts'
 import type { StopPointRecord } from '../state/records/mirror-record.ts'
 import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { isFollowedProgress } from '../tasks/recovery/recovery-points.ts'
-import { isNewerThan } from '../tasks/recovery/round-list.ts'
 
 export const NAMED_TOPICS_MAX = 10
 
@@ -26,7 +25,7 @@ export function recoveryPointView(
   const { timeMs: pointMs = 0, heldBackBy: lagging } = points.pointOf(mirrors)
   // The point says nothing of a mirror in its first copy, or of a progress topic that is not fetched.
   const uncovered = [
-    ...mirrors.filter(record => pointMs > 0 && isNewerThan(record, pointMs)),
+    ...mirrors.filter(record => pointMs > 0 && points.isNewer(record, pointMs)),
     ...desired
       .mirrorsOf(linkId)
       .filter(record => isFollowedProgress(runtime.configs, record) && !followsSource(record.state)),

@@ -37,7 +37,7 @@ export function connectTls(
     servername: isIP(host) === 0 ? host : '',
     checkServerIdentity: (_name, certificate) => (tls.checksHost ? checkServerIdentity(host, certificate) : undefined),
   }
-  return connect(options).setNoDelay(true).setKeepAlive(true)
+  return connect(options).setNoDelay(true)
 }
 
 export const isTlsError = (error: Error & { code?: string }): boolean =>

@@ -4,9 +4,8 @@ import { sendToAny, sendToController } from '../../destination/client/cache/admi
 import type { BrokerConnection, CallableApi } from '../../network/broker-connection.ts'
 import { CreateAclsApi } from '../../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
-import { CreatePartitionsApi } from '../../protocol/messages/37-create-partitions.ts'
 
-const FORWARDED = new Set<number>([CreateAclsApi, DeleteAclsApi, CreatePartitionsApi].map(({ key }) => key))
+const FORWARDED = new Set<number>([CreateAclsApi, DeleteAclsApi].map(({ key }) => key))
 
 export interface Target {
   /** Default: any broker. */

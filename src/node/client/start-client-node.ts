@@ -28,7 +28,7 @@ import { type ClientNodeSettings, connectToDestination } from './destination-cli
 import { type ClientLinks, openLinks } from './open-links.ts'
 import { clientAclAdmin } from './rest/acl-admin.ts'
 import { ClientClusterAdmin } from './rest/cluster-admin.ts'
-import { ClientGroupAdmin } from './rest/group-admin.ts'
+import { clientGroupAdmin } from './rest/group-admin.ts'
 import { clientPlacement, refuseUnregister } from './rest/placement-admin.ts'
 
 const clock = systemClock
@@ -128,7 +128,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
         version,
         guarantee: CLIENT_MODE_GUARANTEE,
         cluster: new ClientClusterAdmin({ client, clusterId, writeGate, intendedOf }),
-        groups: new ClientGroupAdmin(client),
+        groups: clientGroupAdmin(client),
         acls: clientAclAdmin(client),
         nodes: { nodes, unregister: refuseUnregister },
         placement: clientPlacement,

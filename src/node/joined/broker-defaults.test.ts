@@ -33,7 +33,7 @@ async function kafkaBroker(t: TestContext, file: Record<string, string>, authori
   await broker.createTopic(stateTopicName, { configs: { 'max.message.bytes': '9000' } })
   await broker.createTopic('orders', { configs: { 'max.message.bytes': '78' } })
   const send = async (_api: unknown, request: never) => ({ response: await broker.call(DescribeConfigsApi, request) })
-  return { send, versionFor: () => 4 } as unknown as Connection
+  return { send, versionFor: () => 4, brokerApis: broker.broker.served } as unknown as Connection
 }
 
 async function joinedTo(t: TestContext, first: Connection | undefined) {
@@ -69,6 +69,7 @@ test("the brokers' defaults outrank the node's file, also after the brokers have
   deepEqual(await described(), ['-1', '5000'])
   broker.connection = undefined
   deepEqual(await described(), ['-1', '5000'])
+  deepEqual(defaults.apis?.get(DescribeConfigsApi.key), { min: 1, max: 4 })
   const applied = ['num.partitions', 'log.retention.ms', 'log.roll.ms', 'log.roll.hours']
   deepEqual(
     applied.map(name => defaults.properties.get(name)),

@@ -14,14 +14,17 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from '../../protocol/messages/32-describe-configs.ts'
+import type { VersionRange } from '../../protocol/schema/version-range.ts'
 import { type BrokerFile, CANNOT_DESCRIBE, isLogLayout, readBrokerFile, withBrokerFile } from './broker-file.ts'
+
+type BrokerApis = ReadonlyMap<number, VersionRange>
 
 export interface BrokerDefaultsOptions {
   /** The node's own properties file. */
   readonly own: ReadonlyMap<string, string>
   readonly image: () => MetadataImage
   /** Connections of their own, so that requests of clients do not delay those of links. */
-  readonly connections: { to(brokerId: number): Promise<Connection> }
+  readonly connections: { to(brokerId: number): Promise<Connection & { readonly brokerApis?: BrokerApis }> }
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -41,6 +44,7 @@ export class BrokerDefaults implements BrokerConfigs {
   #problem = 'no Kafka broker has responded yet'
   /** The broker whose last request failed. It is tried last. */
   #failedId: number | undefined
+  #apis: BrokerApis | undefined
 
   constructor(options: BrokerDefaultsOptions) {
     this.#options = options
@@ -51,6 +55,10 @@ export class BrokerDefaults implements BrokerConfigs {
   /** The properties that the node applies. The map changes in place when a broker restarts with another file. */
   get properties(): ReadonlyMap<string, string> {
     return this.#applied
+  }
+
+  get apis(): BrokerApis | undefined {
+    return this.#apis
   }
 
   /** Resolves after the first attempt. A node must start, and fail over, also while no broker responds. */
@@ -130,7 +138,11 @@ export class BrokerDefaults implements BrokerConfigs {
 
   async #request<T>(brokerId: number, send: (connection: Connection) => Promise<T>): Promise<T> {
     const { connections, clock } = this.#options
-    return await within(connections.to(brokerId).then(send), clock, REQUEST_MS).catch(error => {
+    const sent = connections.to(brokerId).then(connection => {
+      this.#apis = connection.brokerApis
+      return send(connection)
+    })
+    return await within(sent, clock, REQUEST_MS).catch(error => {
       this.#failedId = brokerId
       throw error
     })

@@ -72,6 +72,14 @@ test('a cluster with all rights and versions can be joined', async t => {
   match(report?.facts.join('\n') ?? '', /metadata.version 30[\s\S]*broker 1001 in rack \(none\)/)
 })
 
+test("a clock that differs from the controller's is a warning", async t => {
+  const quorum = await cluster(t, everything)
+  // The fake stamps its batches with a time in 1970.
+  const appending = setInterval(() => quorum.append([feature('metadata.version', 30)]), 20)
+  t.after(() => clearInterval(appending))
+  match((await check(quorum))?.warnings.join() ?? '', /^the node's clock is \d+ s ahead of the active controller's/)
+})
+
 test('missing rights are named, and what is needed is told from what helps', async t => {
   const report = await check(await cluster(t, ['DESCRIBE', 'CLUSTER_ACTION']))
   strictEqual(report?.problems.length, 1)
@@ -82,7 +90,10 @@ test('missing rights are named, and what is needed is told from what helps', asy
 test('below 4.3 the internal topics must be there first; below 3.7 nothing goes', async t => {
   const before = await check(await cluster(t, everything, 25))
   deepStrictEqual(before?.problems, [])
-  match(before?.warnings.join() ?? '', /create __consumer_offsets, __transaction_state, __share_group_state before/)
+  match(before?.warnings.join() ?? '', /create __consumer_offsets, __transaction_state before/)
+  const withShares = await cluster(t, everything, 29)
+  withShares.append([feature('share.version', 1)])
+  match((await check(withShares))?.warnings.join() ?? '', /__transaction_state, __share_group_state before/)
   match((await check(await cluster(t, everything, 16)))?.problems.join() ?? '', /metadata.version 16 is too old/)
 })
 

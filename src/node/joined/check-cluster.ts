@@ -9,7 +9,7 @@ import { checkJoining } from '../../controller/joined/joining-check.ts'
 import { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
 import { quorumConnections } from '../../controller/joined/quorum-connection.ts'
 import { Backoff } from '../../core/backoff.ts'
-import { systemClock } from '../../core/clock.ts'
+import { sleep, systemClock } from '../../core/clock.ts'
 import { messageOf, OperationalError } from '../../core/errors.ts'
 import { CONFIGURATION, type Finding, finding, findingsOf } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
@@ -22,11 +22,15 @@ import { knownClusterId } from '../node-storage.ts'
 import type { NodeSettings } from '../settings.ts'
 import { checkBrokers } from './check-brokers.ts'
 import { creationProblems } from './check-own-topics.ts'
+import { clockFaults } from './cluster-faults.ts'
 import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
 import { checkNodeKey } from './node-key-check.ts'
 
 /** For all questions together: a cluster that works answers in a moment. */
 const CHECK_MS = 20_000
+/** An idle controller appends a batch every 500 ms by default (metadata.max.idle.interval.ms). */
+const BATCH_WAIT_MS = 700
+const POLL_MS = 50
 
 type Checked = Awaited<ReturnType<typeof checkJoining>>
 
@@ -84,6 +88,7 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
         ...findingsOf('WARNING', 'secret key', [warning].flat()),
         ...(await checkBrokers(settings, joined, observer.image)),
         ...findingsOf('FAILED', 'internal topics', await creationProblems(controllerRequests, observer.image)),
+        ...findingsOf('WARNING', 'clock', clockFaults(await clockSkewOf(observer))),
       ]
       return { ...report, findings }
     } finally {
@@ -92,6 +97,13 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
   } finally {
     controllerRequests.close()
   }
+}
+
+/** Waits for the controller's next metadata batch. Undefined if none arrives in time. */
+async function clockSkewOf(observer: MetadataObserver): Promise<number | undefined> {
+  for (let waitedMs = 0; observer.clockSkewMs === undefined && waitedMs < BATCH_WAIT_MS; waitedMs += POLL_MS)
+    await sleep(systemClock, POLL_MS)
+  return observer.clockSkewMs
 }
 
 const endpointsOf = ({ listeners }: NodeSettings) =>

@@ -1,4 +1,5 @@
 /** The part of `--check` that verifies that this node could create, read and write Lockstep's internal topics. */
+
 import type { ControllerRequests } from '../../controller/joined/controller-requests.ts'
 import { keptTopicConfigs, stateTopicName } from '../../destination/state-topic.ts'
 import { AclOperation } from '../../metadata/authorizer.ts'
@@ -7,6 +8,7 @@ import { explained, isRefusal, missingPermission } from '../../metadata/missing-
 import { JAVA_REPLICAS, minInsyncReplicasOf, OWN_TOPICS } from '../../metadata/placement/own-topics.ts'
 import { usableJavaBrokers } from '../../metadata/placement/usable-brokers.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
+import { asValidation } from '../../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
 import { MetadataApi } from '../../protocol/messages/03-metadata.ts'
 import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
@@ -37,6 +39,7 @@ export async function creationProblems(
     { codes: ({ topics: results }) => results.map(({ errorCode }) => errorCode), repeatable: true },
   )
   return response.topics
+    .map(asValidation)
     .filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
     .map(result => explained(result, { operation: 'CREATE', resource: 'TOPIC', name: result.name }))
     .map(({ name, errorCode, errorMessage }) => `${name} cannot be created: ${errorMessage ?? errorName(errorCode)}`)

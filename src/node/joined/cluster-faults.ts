@@ -1,4 +1,5 @@
 /** Conditions of the cluster that keep a registered node from working. Reported by /readyz and as node health. */
+import { skewWarnings } from '../../client/wrong-clock.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
 import { ConfigResourceType, configOverrides, type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
 
@@ -10,14 +11,7 @@ export function controllerFaults(heartbeatAgeMs: number | undefined, intervalMs:
   return [`no controller has accepted a heartbeat for ${Math.round(heartbeatAgeMs / 1000)} s`]
 }
 
-/** Half of what nodes of earlier releases tolerate between each other. */
-const CLOCK_SKEW_MAX_MS = 30_000
-
-export function clockFaults(skewMs: number | undefined): string[] {
-  if (skewMs === undefined || Math.abs(skewMs) <= CLOCK_SKEW_MAX_MS) return []
-  const skew = `${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
-  return [`the node's clock is ${skew} the active controller's: synchronize both clocks, for example with NTP`]
-}
+export const clockFaults = (skewMs: number | undefined): string[] => skewWarnings(skewMs, "the active controller's")
 
 /** Why the node cannot know the state of its mirrors. Undefined while it follows the controller. */
 export function staleMetadata(of: {

@@ -6,8 +6,9 @@ import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
 import { javaBroker, joinedImage } from '../../metadata/fakes/joined-images.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
 import { RecordingLogger } from '../../network/fakes/recording-logger.ts'
-import { missingInternalTopics, prepareInternalTopics } from './internal-topics.ts'
+import { prepareInternalTopics } from './internal-topics.ts'
 
 const withFeatures = (features: Record<string, number>, topics: Record<string, number[][]> = {}): MetadataImage => ({
   ...joinedImage({ brokers: [javaBroker(1)], topics }),

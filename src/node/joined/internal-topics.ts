@@ -5,22 +5,13 @@
 import { type Clock, sleep } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { NewTopic } from '../../metadata/controller-port.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import { supportsCordon } from '../../metadata/placement/usable-brokers.ts'
+import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
 import type { CoordinatorsController } from '../coordinators.ts'
 
 /** A broker creates it within a moment, or not at all: it must not keep the node from joining. */
 const WAIT_MS = 15_000
 const RETRY_MS = 1000
 const POLL_MS = 100
-
-/** Which of them a cluster will need and does not have; none where new replicas stay away from us anyway. */
-export function missingInternalTopics(image: MetadataImage): string[] {
-  if (supportsCordon(image)) return []
-  const shares = (image.features.get('share.version') ?? 0) > 0
-  const needed = ['__consumer_offsets', '__transaction_state', ...(shares ? ['__share_group_state'] : [])]
-  return needed.filter(name => !image.topicIds.has(name))
-}
 
 /**
  * The coordinators' controller asks Kafka brokers to create what is missing, as they would when first needed. Never

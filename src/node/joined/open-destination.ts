@@ -19,7 +19,7 @@ import { mirroredProducerIds } from '../../destination/joined/mirrored-producer-
 import type { NodeLogs } from '../../destination/joined/other-node-log.ts'
 import { ProducerIdBarrier } from '../../destination/joined/producer-id-barrier.ts'
 import { tieredTruncationRefusal } from '../../destination/joined/tiered-truncation.ts'
-import { TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
+import { joinedCoordinators, TransactionAborts } from '../../destination/joined/transaction-aborts.ts'
 import type { ReservedProducerIds, WriteStatus } from '../../link/ports/index.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
@@ -80,7 +80,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
     ...{ brokerId, file, controller, replicas, hasAuthorizer, random, fence, client, nodeLogs: parts.nodeLogs },
     brokers: connections,
     staleReason: parts.staleReason,
-    transactions: new TransactionAborts({ image, brokers: connections }),
+    transactions: new TransactionAborts({ coordinators: () => joinedCoordinators(image()), brokers: connections }),
     reclaim: new MirrorReclaim({
       leadershipOf: (...of) => fences().leadershipOf(...of),
       catchUp: (...of) => fences().catchUp(...of),

@@ -86,7 +86,13 @@ export async function openMembership(node: JoiningNode, startup: Startup): Promi
     controllerRequests: commands,
     beatSoon: () => membership.beatSoon(),
   })
-  const controller = new JoinedController({ observer, controllerRequests: commands, cordonLift, broker })
+  const controller = new JoinedController({
+    observer,
+    controllerRequests: commands,
+    mutationRequests: newRequests(),
+    cordonLift,
+    broker,
+  })
   startup.onStop('controller client', () => controller.close())
   startup.onStop('membership', () => membership.close())
   await observer.reached()

@@ -57,6 +57,7 @@ import { checkFirstNodeId } from './first-node-id-check.ts'
 import { beginIncarnation, leaveCluster } from './incarnation-lifecycle.ts'
 import { prepareInternalTopics } from './internal-topics.ts'
 import { joinedCluster, joinedCoordinators } from './joined-broker.ts'
+import { joinedGroupAdmin } from './joined-groups.ts'
 import { joinedLinks, joinedWriteStatus, topicsOfNodes } from './joined-links.ts'
 import { joinedHealth, joinedNodes } from './joined-nodes.ts'
 import type { JoinedSettings } from './joined-settings.ts'
@@ -296,7 +297,7 @@ async function serveRest(
   const limitProblem = () => replicas.tails?.limit.problem
   const ofReplicas = { faults, rejoining, limitProblem }
   const health = joinedHealth({ nodeId, observer, membership, heartbeatIntervalMs, engine, ...ofReplicas })
-  const { groups } = coordinators
+  const groups = joinedGroupAdmin(() => controller.image, { brokers: of.connections, clock, random })
   const plain = restPorts({
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
     brokerConfigs: of.brokerConfigs,
@@ -305,7 +306,7 @@ async function serveRest(
       ...of.placement,
       staleReason: () => conditionOf(of.destination, 'STALE_METADATA'),
     }),
-    ...{ brokerId: nodeId, file, controller, writeGate, replicas, groups, hasAuthorizer, version, advertisedUrl },
+    ...{ brokerId: nodeId, file, controller, writeGate, groups, hasAuthorizer, version, advertisedUrl },
     health,
     unregister: node => unregisterNode(controller, node),
     nodes: () => {

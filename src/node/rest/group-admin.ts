@@ -13,13 +13,13 @@ import { findOffset, offsetSpec } from '../../replica/find-offset.ts'
 import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
 import type { ReplicaSet } from '../../replica/replica-set.ts'
 import type { GroupAdmin, GroupLagView, GroupMemberView, GroupView } from '../../rest/cluster-ports.ts'
-import { kafkaRefusal } from './kafka-refusal.ts'
+import { kafkaRefusal, requireSuccess } from './kafka-refusal.ts'
 
 export interface LocalGroupsOptions {
   readonly brokerId: number
   readonly groups: Pick<
     GroupCoordinator,
-    'listGroups' | 'describeGroup' | 'fetchOffsets' | 'partitionFor' | 'topic'
+    'listGroups' | 'describeGroup' | 'deleteGroup' | 'fetchOffsets' | 'partitionFor' | 'topic'
   > & {
     readonly consumers: Pick<GroupCoordinator['consumers'], 'find'>
     readonly shares: Pick<GroupCoordinator['shares'], 'find' | 'describeOffsets'>
@@ -54,6 +54,7 @@ export function localGroupAdmin(options: LocalGroupsOptions): GroupAdmin {
         .sort((a, b) => (a.groupId < b.groupId ? -1 : 1)),
     describe,
     lags: group => lagsOf(options, group),
+    deleteGroup: async groupId => requireSuccess({ errorCode: await groups.deleteGroup(groupId), errorMessage: null }),
     coordinatorId: groupId => {
       const topic = topicByName(controller.image, groups.topic)
       return topic?.partitions[groups.partitionFor(groupId)]?.leader ?? brokerId

@@ -2,21 +2,17 @@
  * Everything of this node that REST answers about beside links, behind REST's ports. Called by the composition root.
  */
 
-import type { ReplicaSet } from '../../replica/replica-set.ts'
-import type { NodeList } from '../../rest/cluster-ports.ts'
+import type { GroupAdmin, NodeList } from '../../rest/cluster-ports.ts'
 import type { RestContext } from '../../rest/context.ts'
 import type { PlacementAdmin } from '../../rest/placement-ports.ts'
 import type { Health } from '../../rest/ports.ts'
-import type { Coordinators } from '../coordinators.ts'
 import { type LocalClusterOptions, localClusterAdmin } from '../rest-cluster-admin.ts'
 import { localAclAdmin } from './acl-admin.ts'
-import { localGroupAdmin } from './group-admin.ts'
 
 export interface RestPortsOptions extends LocalClusterOptions {
   readonly version: string
   readonly health: Health
-  readonly groups: Coordinators['groups']
-  readonly replicas: ReplicaSet
+  readonly groups: GroupAdmin
   readonly hasAuthorizer: boolean
   /** Where others reach REST, if the properties say so. */
   readonly advertisedUrl: string | undefined
@@ -43,7 +39,7 @@ export function restPorts(options: RestPortsOptions): RestPorts {
     health,
     placement: options.placement,
     cluster: localClusterAdmin(options),
-    groups: localGroupAdmin(options),
+    groups: options.groups,
     acls: localAclAdmin(options),
     nodes: { nodes: () => options.nodes({ restUrl: restUrl() }), unregister: options.unregister },
     listensAt(bound) {

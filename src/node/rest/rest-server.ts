@@ -14,7 +14,7 @@ import { protectFastifyFromListing } from './network-interfaces.ts'
 import { Passwords } from './passwords.ts'
 import { restAccess } from './rest-access.ts'
 import { RestAuthenticator } from './rest-authenticator.ts'
-import type { RestSettings } from './rest-settings.ts'
+import { listenerUrl, type RestSettings } from './rest-settings.ts'
 import { readUiFiles } from './ui-files.ts'
 import { UsersFile } from './users-file.ts'
 
@@ -74,5 +74,5 @@ export async function startRest(options: RestServerOptions, startup: Startup): P
         if (changed.tls) server.setSecureContext(changed.tls.options)
       },
     })
-  return url
+  return listenerUrl(endpoint.host, url)
 }

@@ -1,4 +1,5 @@
 /** What the properties file says about REST: where it listens, who may come without a login. Called by settings. */
+import { isIP } from 'node:net'
 import type { Authorizer } from '../../metadata/authorizer.ts'
 import { allowAll } from '../../metadata/authorizer.ts'
 import type { ListenerEndpoint } from '../listeners.ts'
@@ -53,6 +54,11 @@ export function restSettings(
     advertisedUrl,
     metricsOpen,
   }
+}
+
+/** Keeps a host name that the operator gave, because other nodes check the certificate against it. */
+export function listenerUrl(host: string, boundUrl: string): string {
+  return isIP(host) === 0 && host !== '' ? Object.assign(new URL(boundUrl), { hostname: host }).origin : boundUrl
 }
 
 /**

@@ -26,6 +26,7 @@ import { lockDirectories, makeReplicas, openStore, type StorageOptions } from '.
 import { startUpkeep } from '../node-upkeep.ts'
 import { openFilesMax } from '../open-file-limit.ts'
 import { quotaMetrics } from '../quota-metrics.ts'
+import { localGroupAdmin } from '../rest/group-admin.ts'
 import { standaloneNode, statusReasons } from '../rest/local-node.ts'
 import { standalonePlacement } from '../rest/placement-admin.ts'
 import { type RestPortsOptions, restPorts } from '../rest/rest-ports.ts'
@@ -106,11 +107,11 @@ export async function startStandaloneNode(
   startup.onStop('link engine', () => engine.stop())
   await engine.start()
   const cleaner = startUpkeep({ settings, controller, replicas, engine, clock, logger }, startup)
-  const { groups } = coordinators
+  const groups = localGroupAdmin({ brokerId: nodeId, groups: coordinators.groups, replicas, controller })
   const { advertisedUrl } = settings.rest
   const plain = restPorts({
     placement: standalonePlacement,
-    ...{ brokerId: nodeId, file, controller, writeGate, replicas, groups, hasAuthorizer, version, advertisedUrl },
+    ...{ brokerId: nodeId, file, controller, writeGate, groups, hasAuthorizer, version, advertisedUrl },
     ...nodeOf({
       nodeId,
       controller,

@@ -18,20 +18,35 @@ export interface EarlierFiles {
   readonly foreign: readonly string[]
 }
 
+export const CHECKSUM_FILE = '.checksums'
+/** Of the plan's version of a file that the operator has edited. */
+export const NEW_SUFFIX = '.new'
+
 const NODE_FILE = /^node(-\d+)?\.properties$/
 
 const NODE_MARKS = [/^rest\.users\s*=/m, /^lockstep\.secret\.key\.file\s*=.*secret\.key$/m]
 
+const LINKS_MARKS = [/^# For lockstep apply \(docs\/automation\.md\)\.$/m]
+
 const MARKS: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ['RUNBOOK.md', [/^# (Migration|Disaster recovery) from /m, /in the directory in which you ran `lockstep plan`\./]],
-  ['links.yaml', [/^# For lockstep apply \(docs\/automation\.md\)\.$/m]],
+  ['links.yaml', LINKS_MARKS],
+  ['source-links.yaml', LINKS_MARKS],
+  ['destination-links.yaml', LINKS_MARKS],
   ['values.yaml', [/^# Values for deploy\/helm\/lockstep\. Set image\.repository, and create these Secrets first/m]],
   ['context.json', [/"password":\s*"\$\{file:[^"]*users:[\w.-]+\}"/]],
   ['grants.sh', [/^# A grant does not override a DENY\. uninstall\.sh revokes these grants\.$/m]],
   ['uninstall.sh', [/^# The grants that this plan and earlier ones have proposed\.$/m]],
+  [CHECKSUM_FILE, [/^[0-9a-f]{64} {2}RUNBOOK\.md$/m]],
 ])
 
-const marksOf = (name: string): readonly RegExp[] | undefined => (NODE_FILE.test(name) ? NODE_MARKS : MARKS.get(name))
+function marksOf(file: string): readonly RegExp[] | undefined {
+  const name = file.endsWith(NEW_SUFFIX) ? file.slice(0, -NEW_SUFFIX.length) : file
+  return NODE_FILE.test(name) ? NODE_MARKS : MARKS.get(name)
+}
+
+/** Editors add and remove these. */
+export const withoutTrailingBlanks = (text: string): string => text.replace(/[ \t]+$/gm, '')
 
 /** Rejects with PlanDirectoryError if the directory or one of these files cannot be read. */
 export async function earlierFiles(directory: string): Promise<EarlierFiles> {
@@ -51,17 +66,20 @@ export async function earlierFiles(directory: string): Promise<EarlierFiles> {
   return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
 }
 
-export const earlierNodes = ({ ofPlan }: EarlierFiles): EarlierNode[] =>
-  [...ofPlan].flatMap(([name, text]) => {
+export function earlierNodes({ ofPlan }: EarlierFiles): EarlierNode[] {
+  const prefix = /^\s+nodeIdPrefix: (\d+)/m.exec(ofPlan.get('values.yaml') ?? '')?.[1]
+  const firstPodId = prefix === undefined ? undefined : Number(`${prefix}0`)
+  return [...ofPlan].flatMap(([name, text]) => {
     const id = NODE_FILE.test(name) ? /^node\.id\s*=\s*(\d+)$/m.exec(text)?.[1] : undefined
     const address = /^listeners\s*=\s*\w+:\/\/([^,\s]+)/m.exec(text)?.[1] ?? ''
-    return id === undefined ? [] : { id: Number(id), address }
+    return id === undefined ? [] : { id: Number(id), address, firstPodId }
   })
+}
 
 /** Undefined for a link or a directory, which no plan writes. */
 async function textOf(path: string): Promise<string | undefined> {
   try {
-    return (await lstat(path)).isFile() ? (await readUserText(path)).replace(/[ \t]+$/gm, '') : undefined
+    return (await lstat(path)).isFile() ? withoutTrailingBlanks(await readUserText(path)) : undefined
   } catch (cause) {
     throw new PlanDirectoryError(`${messageOf(cause)}. Make it readable, or choose another directory`, { cause })
   }

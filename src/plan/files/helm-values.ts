@@ -2,18 +2,18 @@
 import { basename, join } from 'node:path'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
-import type { Plan } from '../plan.ts'
+import type { PlanDraft } from '../plan.ts'
 import type { ClusterScan } from '../scan/cluster-scan.ts'
 import { linkEntry } from './link-entry.ts'
 import {
+  clientModeEntries,
   controllersOf,
-  destinationSecurity,
   linkAllowLists,
   listenersOf,
-  type PlanPlace,
   sharedWithBrokers,
   tokenUrls,
 } from './node-properties.ts'
+import type { PlanPlace } from './plan-place.ts'
 
 type Properties = ReadonlyMap<string, string>
 
@@ -39,12 +39,12 @@ function inSecret(secret: string, properties: Properties) {
   }
 }
 
-export function helmValues(plan: Plan, place: PlanPlace): { comment: string; values: object } {
-  const { destination, choice, estimates } = plan
+export function helmValues(plan: PlanDraft): { comment: string; values: object } {
+  const { destination, choice, estimates, place } = plan
   const own = !destination
     ? new Map()
     : choice.mode === 'client'
-      ? destinationSecurity(destination)
+      ? clientModeEntries(destination)
       : brokerSecurity(destination, place)
   const node = inSecret('lockstep-node', own)
   const link = inSecret('lockstep-links', plan.source.access.security)
@@ -92,18 +92,18 @@ const brokerSecurity = (destination: ClusterScan, place: PlanPlace): Properties 
     ),
   )
 
-function clientValues({ estimates }: Plan, { access }: ClusterScan): object {
+function clientValues({ nodes }: PlanDraft, { access }: ClusterScan): object {
   const bootstrapServers = access.bootstrapServers.split(',').map(address => address.trim())
   // The security properties are in `config`, which overrides the chart's.
-  return { client: { replicas: estimates.nodes, bootstrapServers } }
+  return { client: { replicas: nodes.length, bootstrapServers } }
 }
 
-function joinedValues({ estimates, idBlock }: Plan, destination: ClusterScan): object {
+function joinedValues({ estimates, nodes, idBlock }: PlanDraft, destination: ClusterScan): object {
   const { controller, listeners } = listenersOf(destination)
   const [saslMechanism] = controller.mechanisms
   return {
     joined: {
-      replicas: estimates.nodes,
+      replicas: nodes.length,
       // The chart appends the pod index.
       nodeIdPrefix: idBlock / 10,
       clusterId: destination.clusterId,

@@ -1,15 +1,19 @@
 /** The link of a plan, as an entry of a links file. */
 import { ALL_ACLS } from '../../core/filter-edits.ts'
-import type { Plan } from '../plan.ts'
+import type { PlanDraft } from '../plan.ts'
+import type { Side } from './grant-script.ts'
 
-export function linkEntry(plan: Plan, security: ReadonlyMap<string, string>): object {
+/** `half` names the cluster of the first direction that has this half of a bidirectional link. */
+export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>, half?: Side): object {
   const { request, source, applications, replicationFactor } = plan
   const configs = new Map([
     ['bootstrap.servers', source.access.bootstrapServers],
     ...security,
-    ...request.selection,
+    // Auto-creation at the source would fill the primary with the standby's own topics.
+    ...[...request.selection].filter(([name]) => half !== 'source' || !name.startsWith('auto.create.')),
     ['consumer.offset.sync.ms', '5000'],
   ])
+  if (half) configs.set('link.mode', 'BIDIRECTIONAL')
   if (plan.syncsAcls)
     configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)
   if (replicationFactor !== undefined) configs.set('mirror.replication.factor', String(replicationFactor))

@@ -1,21 +1,15 @@
 /** The properties of a plan's nodes. */
 import { join } from 'node:path'
 import { itemsOf } from '../../core/properties.ts'
-import { dependenciesOf } from '../client-references.ts'
-import type { Plan } from '../plan.ts'
+import { dependenciesOf, hasReference } from '../client-references.ts'
+import type { PlanDraft } from '../plan.ts'
 import type { NodeAddress } from '../plan-request.ts'
-import type { ClusterScan } from '../scan/cluster-scan.ts'
+import { type ClusterScan, hasHadNodes } from '../scan/cluster-scan.ts'
+import { BROKER_FILE, type PlanPlace } from './plan-place.ts'
 
 type Entries = (readonly [string, string])[]
 
-export interface PlanPlace {
-  /** Absolute. */
-  readonly directory: string
-  /** The REST user. The nodes make it a super user, so no Kafka user may have its name. */
-  readonly user: string
-}
-
-export const BROKER_FILE = 'broker.properties'
+const PROTOCOL_MAP = 'listener.security.protocol.map'
 
 /** What a node must share with the brokers. */
 const SHARED =
@@ -40,13 +34,11 @@ export interface BrokerListener {
 export function listenersOf(destination: ClusterScan): { controller: BrokerListener; listeners: BrokerListener[] } {
   const value = (name: string): string => brokerValue(destination, name)
   const protocols = new Map(
-    itemsOf(value('listener.security.protocol.map').toUpperCase()).map(item => [
-      item.split(':')[0],
-      item.split(':')[1],
-    ]),
+    itemsOf(value(PROTOCOL_MAP).toUpperCase()).map(item => [item.split(':')[0], item.split(':')[1]]),
   )
   const listener = (name: string, own?: string): BrokerListener => {
-    const protocol = protocols.get(name) ?? name
+    // Without a map, Kafka takes a controller listener of any name for PLAINTEXT.
+    const protocol = protocols.get(name) ?? 'PLAINTEXT'
     const enabled = itemsOf(
       value(`listener.name.${name.toLowerCase()}.sasl.enabled.mechanisms`) || value('sasl.enabled.mechanisms'),
     )
@@ -67,29 +59,44 @@ export function listenersOf(destination: ClusterScan): { controller: BrokerListe
   }
 }
 
+export const brokerReference = ({ directory }: PlanPlace, name: string): string =>
+  `\${file:${join(directory, BROKER_FILE)}:${name}}`
+
 /** The brokers' security settings. Those that they hide refer to a copy of a broker's file. */
-export function sharedWithBrokers(destination: ClusterScan, { directory, user }: PlanPlace): Map<string, string> {
-  const reference = (name: string): string => `\${file:${join(directory, BROKER_FILE)}:${name}}`
+export function sharedWithBrokers(destination: ClusterScan, place: PlanPlace): Map<string, string> {
   const shared = new Map<string, string>()
+  // A reference from a cluster would make the plan and the nodes read any file of their host.
   for (const [name, { value, isSet }] of destination.brokerConfig ?? [])
-    if (isSet && SHARED.test(name)) shared.set(name, value ?? reference(name))
-  // Brokers can also take their own credentials from a JAAS file of the JVM.
+    if (isSet && SHARED.test(name))
+      shared.set(name, value === null || hasReference(value) ? brokerReference(place, name) : value)
   const { controller, listeners } = listenersOf(destination)
-  for (const {
-    name,
-    mechanisms: [mechanism],
-  } of [controller, ...listeners.slice(0, 1)]) {
-    const key = `listener.name.${name}.${mechanism}.sasl.jaas.config`.toLowerCase()
-    if (mechanism !== undefined && !shared.has(key)) shared.set(key, reference(key))
-  }
+  if (!shared.has(PROTOCOL_MAP))
+    shared.set(PROTOCOL_MAP, [controller, ...listeners].map(({ name, protocol }) => `${name}:${protocol}`).join(','))
+  // Brokers can also take their own credentials and the users of PLAIN from a JAAS file of the JVM.
+  const needed = [
+    ...[controller, ...listeners.slice(0, 1)].flatMap(({ name, mechanisms }) =>
+      mechanisms.slice(0, 1).map(own => `${name}.${own}`),
+    ),
+    ...listeners.flatMap(({ name, mechanisms }) => (mechanisms.includes('PLAIN') ? `${name}.PLAIN` : [])),
+  ]
+  for (const key of needed.map(prefix => `listener.name.${prefix}.sasl.jaas.config`.toLowerCase()))
+    if (!shared.has(key)) shared.set(key, brokerReference(place, key))
   if (shared.get('authorizer.class.name'))
-    shared.set('super.users', [shared.get('super.users') ?? [], `User:${user}`].flat().join(';'))
+    shared.set('super.users', [shared.get('super.users') ?? [], `User:${place.user}`].flat().join(';'))
   return new Map([...shared].sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/** What the destination needs to be reached in client mode, without the address. */
-export const destinationSecurity = ({ access }: ClusterScan): Map<string, string> =>
-  new Map([...access.security].map(([name, value]) => [`destination.${name}`, value]))
+/** What a node needs in client mode, without the destination's address. */
+export function clientModeEntries(destination: ClusterScan): Map<string, string> {
+  const { access, principal, defaultUser, usesIam, lacksAclChanges } = destination
+  const entries = new Map([...access.security].map(([name, value]) => [`destination.${name}`, value]))
+  // ACLs do not bind an IAM identity, so any name serves.
+  const name = principal ?? (usesIam ? 'User:lockstep' : undefined)
+  if (name !== undefined && name !== `User:${defaultUser ?? 'ANONYMOUS'}`) entries.set('destination.principal', name)
+  if (lacksAclChanges) entries.set('lockstep.client.acl.fence.enable', 'false')
+  if (hasHadNodes(destination, 'joined')) entries.set('lockstep.client.status.topic', '__lockstep_client_status')
+  return entries
+}
 
 /** Links may read and call only what this plan's link needs. */
 export function linkAllowLists(link: ReadonlyMap<string, string>): Entries {
@@ -100,7 +107,7 @@ export function linkAllowLists(link: ReadonlyMap<string, string>): Entries {
   ]
 }
 
-export function tokenUrls({ source, destination }: Plan): Entries {
+export function tokenUrls({ source, destination }: PlanDraft): Entries {
   const urls = [source, destination].flatMap(
     scan => scan?.access.security.get('sasl.oauthbearer.token.endpoint.url') ?? [],
   )
@@ -110,17 +117,17 @@ export function tokenUrls({ source, destination }: Plan): Entries {
 
 const addressOf = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
 
-/** A single node is managed from its own host. */
-export const restUrlOf = ({ nodes }: Plan, { host, restPort }: NodeAddress): string =>
-  `http://${addressOf(nodes.length === 1 ? '127.0.0.1' : host, restPort)}`
+/** A single node, and the nodes on this machine, are managed from their own host. */
+export const restUrlOf = ({ nodes, request }: PlanDraft, { host, restPort }: NodeAddress): string =>
+  `http://${addressOf(nodes.length === 1 || request.nodes.length === 0 ? '127.0.0.1' : host, restPort)}`
 
 export const kafkaAddressOf = ({ host, restPort }: NodeAddress, index = 0): string =>
   addressOf(host, restPort + 1 + index)
 
-export function nodeProperties(plan: Plan, node: NodeAddress, place: PlanPlace): Map<string, string> {
-  const { directory } = place
+export function nodeProperties(plan: PlanDraft, node: NodeAddress): Map<string, string> {
+  const { directory } = plan.place
   return new Map([
-    ...ofMode(plan, node, place),
+    ...ofMode(plan, node),
     ['rest.listeners', restUrlOf(plan, node)],
     ['rest.users', join(directory, 'users')],
     ['lockstep.secret.key.file', join(directory, 'secret.key')],
@@ -130,13 +137,13 @@ export function nodeProperties(plan: Plan, node: NodeAddress, place: PlanPlace):
   ])
 }
 
-function ofMode(plan: Plan, node: NodeAddress, place: PlanPlace): Entries {
-  const { destination, choice, estimates } = plan
+function ofMode(plan: PlanDraft, node: NodeAddress): Entries {
+  const { destination, choice, estimates, place } = plan
   const nodeId = plan.nodeIds[plan.nodes.indexOf(node)]
   const data = ['log.dirs', join(place.directory, `data-${nodeId}`)] as const
   if (!destination) return [['node.id', String(nodeId)], ['listeners', `PLAINTEXT://${kafkaAddressOf(node)}`], data]
   if (choice.mode === 'client')
-    return [['destination.bootstrap.servers', destination.access.bootstrapServers], ...destinationSecurity(destination)]
+    return [['destination.bootstrap.servers', destination.access.bootstrapServers], ...clientModeEntries(destination)]
   const listeners = listenersOf(destination).listeners.map(
     ({ name }, index) => `${name}://${kafkaAddressOf(node, index)}`,
   )

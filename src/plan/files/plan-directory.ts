@@ -1,61 +1,85 @@
 /** Writes the files of a plan. */
+
 import { randomBytes } from 'node:crypto'
-import { mkdir, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { rename, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { checkRemoval, type RemovalEvidence } from '../../core/evidence.ts'
-import { readUserText } from '../../core/user-file.ts'
-import type { Plan } from '../plan.ts'
-import { type EarlierFiles, earlierFiles, PlanDirectoryError } from './earlier-files.ts'
-import { grantScript, sidesToGrant, uninstallScript } from './grant-script.ts'
+import { FAILBACK_DIRECTORY } from '../failback.ts'
+import type { CheckedPlan, Plan, PlanDraft } from '../plan.ts'
+import { CHECKSUM_FILE, type EarlierFiles, earlierFiles, PlanDirectoryError } from './earlier-files.ts'
+import { keepingEdits } from './edited-files.ts'
+import { failbackRunbook, HALF_FILES } from './failback-runbook.ts'
+import { grantScript, type Side, sidesToGrant, uninstallScript } from './grant-script.ts'
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'
-import { BROKER_FILE, nodeProperties, propertiesText, restUrlOf } from './node-properties.ts'
+import { nodeProperties, propertiesText, restUrlOf } from './node-properties.ts'
 import { nodeFileOf, runbook } from './runbook.ts'
 
 export type FormatYaml = (data: object, comment: string) => string
 
-/**
- * Resolves to the names of the files. It never replaces the secret key or the users, which running nodes depend on.
- * Rejects with PlanDirectoryError if a file that no plan wrote is in the way.
- */
-export async function writePlan(plan: Plan, shownDirectory: string, formatYaml: FormatYaml): Promise<string[]> {
-  const directory = resolve(shownDirectory)
+export interface WrittenFiles {
+  readonly names: readonly string[]
+  /** The edited files of the earlier plan that have stayed. */
+  readonly kept: readonly string[]
+}
+
+/** Rejects with PlanDirectoryError if a file that no plan wrote is in the way. */
+export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<WrittenFiles> {
+  const linksFile = (of: PlanDraft, half?: Side): string =>
+    formatYaml({ links: [linkEntry(of, of.source.access.security, half)] }, 'For lockstep apply (docs/automation.md).')
+  const helm = helmValues(plan)
+  const first = await writeDirectory(plan, earlierScript => {
+    const uninstall = uninstallScript(plan, earlierScript)
+    return {
+      'RUNBOOK.md': runbook(plan, uninstall),
+      'links.yaml': linksFile(plan),
+      'values.yaml': plan.check.chartProblems.length === 0 && formatYaml(helm.values, helm.comment),
+      'grants.sh': sidesToGrant(plan).length > 0 && grantScript(plan),
+      'uninstall.sh': uninstall?.text,
+    }
+  })
+  const { failback } = plan
+  if (!failback) return first
+  const { swapped, grants } = failback
+  const granting = { ...plan, grants, choice: swapped.choice }
+  const second = await writeDirectory(swapped, earlierScript => {
+    const uninstall = uninstallScript(granting, earlierScript, 'source')
+    return {
+      'RUNBOOK.md': failbackRunbook(plan, failback, uninstall),
+      [HALF_FILES.source]: linksFile(swapped, 'source'),
+      [HALF_FILES.destination]: linksFile(plan, 'destination'),
+      'grants.sh': sidesToGrant(granting).length > 0 && grantScript(granting, { plansAgain: false }),
+      'uninstall.sh': uninstall?.text,
+    }
+  })
+  const below = (names: readonly string[]): string[] => names.map(name => join(FAILBACK_DIRECTORY, name))
+  return { names: [...first.names, ...below(second.names)], kept: [...first.kept, ...below(second.kept)] }
+}
+
+/** Writes the files of the plan's nodes, and those of `textsOf`, which takes the earlier `uninstall.sh`. */
+async function writeDirectory(
+  plan: CheckedPlan,
+  textsOf: (earlierScript: string) => Record<string, string | false | undefined>,
+): Promise<WrittenFiles> {
+  const { directory, user } = plan.place
   const earlier = await earlierFiles(directory)
-  await mkdir(directory, { recursive: true })
-  const once = (name: string, text: string): Promise<void> =>
-    writeFile(join(directory, name), text, { mode: 0o600, flag: 'wx' }).catch(error => {
-      if (error.code !== 'EEXIST') throw error
-    })
-  await once('secret.key', `${randomBytes(32).toString('base64')}\n`)
-  await once('users', `lockstep-${randomBytes(4).toString('hex')}: ${randomBytes(18).toString('base64url')}\n`)
-  await once('.gitignore', `secret.key\nusers\n${BROKER_FILE}\ndata-*/\n`)
-  const user = /^\s*([\w.-]+)\s*:/m.exec(await readUserText(join(directory, 'users')))?.[1]
-  if (user === undefined) throw new Error(`${join(shownDirectory, 'users')} names no user. Delete it, and plan again`)
-  const place = { directory, user }
-  const helm = helmValues(plan, place)
   const context = {
     url: plan.nodes.map(node => restUrlOf(plan, node)).join(','),
     user,
     password: `\${file:${join(directory, 'users')}:${user}}`,
     cluster: plan.destination?.clusterId,
   }
-  const uninstall = uninstallScript(plan, earlier.ofPlan.get('uninstall.sh') ?? '')
-  const files = new Map([
-    ['RUNBOOK.md', runbook(plan, { place, shownDirectory, uninstall })],
-    ...plan.nodes.map(
-      (node, index) => [nodeFileOf(plan, index), propertiesText(nodeProperties(plan, node, place))] as const,
-    ),
-    [
-      'links.yaml',
-      formatYaml({ links: [linkEntry(plan, plan.source.access.security)] }, 'For lockstep apply (docs/automation.md).'),
-    ],
-    ['values.yaml', formatYaml(helm.values, helm.comment)],
+  const texts = Object.entries(textsOf(earlier.ofPlan.get('uninstall.sh') ?? ''))
+  const planned = new Map([
+    ...texts.flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
+    ...plan.nodes.map((node, index) => [nodeFileOf(plan, index), propertiesText(nodeProperties(plan, node))] as const),
     ['context.json', `${JSON.stringify(context, null, 2)}\n`],
-    ...(sidesToGrant(plan).length > 0 ? [['grants.sh', grantScript(plan)] as const] : []),
-    ...(uninstall ? [['uninstall.sh', uninstall.text] as const] : []),
   ])
-  await replaceFiles(directory, earlier, files)
-  return [...files.keys(), 'secret.key', 'users']
+  // An operator who types --force asks for new files. One who runs grants.sh does not.
+  const { files, kept } = keepingEdits(planned, plan.request.granted ? earlier.ofPlan : new Map())
+  const ofPlan = new Map([...earlier.ofPlan].filter(([name]) => !kept.includes(name)))
+  await replaceFiles(directory, { ...earlier, ofPlan }, files)
+  return { names: [...kept, ...files.keys(), 'secret.key', 'users'].filter(name => name !== CHECKSUM_FILE), kept }
 }
 
 /** Deletes and overwrites only `earlier.ofPlan`. It changes nothing if another file has one of the new names. */

@@ -16,7 +16,9 @@ import { MetadataApi, type MetadataResponse } from '../../protocol/messages/03-m
 import { ApiVersionsApi } from '../../protocol/messages/18-api-versions.ts'
 import { DescribeConfigsApi } from '../../protocol/messages/32-describe-configs.ts'
 import { DescribeClusterApi } from '../../protocol/messages/60-describe-cluster.ts'
-import type { ClusterAccess } from '../plan-request.ts'
+import type { ClusterAccess, Mode } from '../plan-request.ts'
+import { principalOf } from './principal.ts'
+import { type ServedApis, servedApis } from './served-apis.ts'
 
 export type DescribedTopic = MetadataResponse['topics'][number] & { readonly name: string }
 
@@ -25,11 +27,14 @@ export interface BrokerConfig {
   readonly value: string | null
   /** False for a default. */
   readonly isSet: boolean
+  /** The value is that of the broker's `server.properties`. */
+  readonly isInFile: boolean
 }
 
-export interface ClusterScan {
+export interface ClusterScan extends ServedApis {
   readonly access: ClusterAccess
   readonly clusterId: string
+  /** Those that are running. */
   readonly brokers: readonly SourceBroker[]
   /** Those that the principal may describe. */
   readonly topics: readonly DescribedTopic[]
@@ -46,15 +51,18 @@ export interface ClusterScan {
   readonly metadataVersion: number | undefined
   /** The name of a managed service or of an operator that owns the brokers. */
   readonly manager: string | undefined
-  /** As ACLs name it, if the credentials reveal it. */
+  /** As ACLs name it, if the operator has stated it or the credentials reveal it. */
   readonly principal: string | undefined
+  /** The user name by Kafka's default rules, which is all that a node can derive. */
+  readonly defaultUser: string | undefined
   readonly usesIam: boolean
 }
 
 const SERVICES: readonly (readonly [RegExp, string])[] = [
-  [/\.amazonaws\.com(\.cn)?$/, 'Amazon MSK'],
+  [/\.kafka(-serverless)?\.[\w-]+\.amazonaws\.com(\.cn)?$/, 'Amazon MSK'],
   [/\.confluent\.cloud$/, 'Confluent Cloud'],
   [/\.aivencloud\.com$/, 'Aiven'],
+  [/\.servicebus\.windows\.net$/, 'Azure Event Hubs'],
   [/\.cloud\.goog$/, 'Google Managed Service for Apache Kafka'],
 ]
 /** The first Metadata version with authorized operations. */
@@ -67,25 +75,27 @@ export const orUnknown = <T>(read: Promise<T>): Promise<T | undefined> => read.c
 export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
   const { kafka } = access.cluster
   const { clusterId, brokers } = await kafka.pool.metadata([])
+  // Joined nodes have the highest ids, and their files differ from those of the Kafka brokers.
+  const [broker] = brokers.toSorted((a, b) => a.id - b.id)
+  const apis = await kafka.pool.sendToAny(async to => servedApis(to))
   const [topics, acls, operations, brokerConfig, metadataVersion, users, scramUsers, quotas] = await Promise.all([
     describeTopics(kafka, null),
     readAcls(kafka),
     orUnknown(clusterOperations(kafka)),
-    orUnknown(describeBroker(access, brokers[0]?.id ?? -1)),
+    orUnknown(describeBroker(access, broker?.id ?? -1)),
     orUnknown(featureLevel(kafka, 'metadata.version')),
     kafka.pool.userNames(),
     sendToAny(kafka, describeScramUsers).catch(unread),
     sendToAny(kafka, describeClientQuotas).catch(unread),
   ])
   const usesIam = [...access.security.values()].some(value => /AWS_MSK_IAM|IAMOAuthBearer/.test(value))
-  const usesSasl = /^SASL/i.test(access.security.get('security.protocol') ?? '')
-  const user = users[0] ?? (usesSasl ? undefined : 'ANONYMOUS')
-  // An EC2 instance has a name under amazonaws.com too.
-  const hosts = brokers.map(({ host }) => host).filter(host => !/^(ec2|ip)-|\.elb\./.test(host))
   const isStrimzi = /CONTROLPLANE-9090|REPLICATION-9091/i.test(brokerConfig?.get('listeners')?.value ?? '')
-  const service = SERVICES.find(([pattern]) => hosts.some(host => pattern.test(host)))?.[1]
+  const service = SERVICES.find(([pattern]) => brokers.some(({ host }) => pattern.test(host)))?.[1]
   const manager = usesIam ? 'Amazon MSK' : isStrimzi ? 'Strimzi' : service
-  const principal = user === undefined ? undefined : `User:${user}`
+  const [user] = users
+  const brokerValue = (name: string): string | undefined => brokerConfig?.get(name)?.value ?? undefined
+  const principal =
+    access.principal ?? principalOf({ security: access.security, user, manager, port: broker?.port, brokerValue })
   return {
     access,
     clusterId,
@@ -99,9 +109,16 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
     metadataVersion,
     manager,
     principal,
+    defaultUser: user,
     usesIam,
+    ...apis,
+    // Aiven's authorizer lists ACLs, and fails every request that changes one.
+    lacksAclChanges: apis.lacksAclChanges || manager === 'Aiven',
   }
 }
+
+export const hasHadNodes = ({ topics }: ClusterScan, mode: Mode): boolean =>
+  topics.some(({ name }) => name === (mode === 'client' ? '__lockstep_client_state' : '__lockstep_state'))
 
 export const knownAcls = ({ acls }: ClusterScan): readonly Acl[] => (Array.isArray(acls) ? acls : [])
 
@@ -146,7 +163,10 @@ async function describeBroker({ cluster }: ClusterAccess, brokerId: number): Pro
   const { results } = await cluster.send(brokerId, DescribeConfigsApi, { resources })
   const { configs } = checked('DescribeConfigs', results[0])
   return new Map(
-    configs.map(({ name, value, configSource }) => [name, { value, isSet: configSource !== ConfigSource.DEFAULT }]),
+    configs.map(({ name, value, configSource }) => [
+      name,
+      { value, isSet: configSource !== ConfigSource.DEFAULT, isInFile: configSource === ConfigSource.STATIC_BROKER },
+    ]),
   )
 }
 

@@ -9,7 +9,7 @@ import { AclOperation, AclResource } from '../../metadata/authorizer.ts'
 import { StandardAuthorizer } from '../../metadata/standard-authorizer.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import { allowsEveryone } from '../make-plan.ts'
-import { deniesAnyTopic, sourceGrants } from './missing-grants.ts'
+import { deniesAnyTopic, groupGrants, sourceGrants } from './missing-grants.ts'
 import type { SourceScan } from './source-scan.ts'
 
 const aclsOn = (resourceName: string, patternType: number): Acl[] =>
@@ -32,9 +32,15 @@ async function sourceWith(t: TestContext, allowIfNoAcl: boolean, acls: Acl[], se
     response: await node.call(api, request, { version: versionFor(api.key), client: clientOf('link') }),
   })
   const pool = { sendToAny: (use: (to: object) => unknown) => use({ versionFor, send }) }
+  const timeout = { run: (work: () => unknown) => work() }
   const filters = [{ name: selection, patternType: selection === '*' ? 'LITERAL' : 'PREFIXED', filterType: 'INCLUDE' }]
   const selected = { topicFilters: filters, groupFilters: filters, selected: [] }
-  return { access: { cluster: { kafka: { pool } } }, acls, operations: -1, ...selected } as unknown as SourceScan
+  return {
+    access: { cluster: { kafka: { pool, timeout } } },
+    acls,
+    operations: -1,
+    ...selected,
+  } as unknown as SourceScan
 }
 
 const grantedNames = async (source: SourceScan): Promise<string[]> =>
@@ -54,10 +60,42 @@ for (const selection of ['*', 'shop'])
 
 test('a pattern that is closed as a whole gets one grant', async t => {
   const all = ['TOPIC *', 'GROUP *']
-  deepStrictEqual(await grantedNames(await sourceWith(t, false, crowded(''))), all)
+  deepStrictEqual(await grantedNames(await sourceWith(t, false, crowded(''))), [...all, 'TRANSACTIONAL_ID *'])
   deepStrictEqual(await grantedNames(await sourceWith(t, true, aclsOn('*', AclPattern.LITERAL))), all)
   const underShorterPrefix = await sourceWith(t, true, aclsOn('sh', AclPattern.PREFIXED), 'shop')
   deepStrictEqual(await grantedNames(underShorterPrefix), ['TOPIC shop', 'GROUP shop'])
+})
+
+test('the grants include what the readiness report asks for', async t => {
+  const closed = await grantedNames(await sourceWith(t, false, [], 'shop'))
+  deepStrictEqual(closed, [
+    'TOPIC shop',
+    'TOPIC __lockstep_status',
+    'TOPIC __consumer_offsets',
+    'GROUP shop',
+    'TRANSACTIONAL_ID *',
+  ])
+  const onIds = ['billing', 'lockstep-cutover:orders'].map(resourceName =>
+    allow(
+      { resourceType: AclResource.TRANSACTIONAL_ID, resourceName, patternType: AclPattern.LITERAL },
+      'User:app',
+      AclOperation.WRITE,
+    ),
+  )
+  const open = await sourceWith(t, true, onIds)
+  const withTopic = (isTransactional: boolean) =>
+    ({ ...open, selected: [{ name: 'orders', isTransactional }] }) as unknown as SourceScan
+  deepStrictEqual(await grantedNames(withTopic(true)), ['TRANSACTIONAL_ID billing'])
+  deepStrictEqual(await grantedNames(withTopic(false)), [])
+})
+
+test('nodes get ALTER_CONFIGS on closed groups whose configs their principal may describe for a link', async t => {
+  const groups = { resourceType: AclResource.GROUP, resourceName: 'shop', patternType: AclPattern.PREFIXED }
+  const source = await sourceWith(t, false, [allow(groups, 'User:link', AclOperation.DESCRIBE_CONFIGS)], 'shop')
+  deepStrictEqual(
+    (await groupGrants(source, source)).map(({ name, operations }) => `${name} ${operations}`),
+    ['shop READ,ALTER_CONFIGS', '__lockstep READ'],
+  )
 })
 
 test('only a denial leads to a grant on the cluster, and a failed request does not', async t => {

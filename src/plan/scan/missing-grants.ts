@@ -6,6 +6,7 @@
 import { describeGroupConfigs } from '../../client/group-config-requests.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { mapAll } from '../../core/bounded-work.ts'
+import { CANARY_PREFIX } from '../../core/canary-names.ts'
 import { checkGrant } from '../../core/evidence.ts'
 import type { NamePattern } from '../../core/filter-edits.ts'
 import type { Grant } from '../../core/grant-options.ts'
@@ -18,6 +19,7 @@ import { isRefusal } from '../../metadata/missing-permission.ts'
 import { probeName, validProbeName } from '../../metadata/probe-names.ts'
 import { missingOnGroup, missingOnTransactionalId } from '../../node/client/check/missing-permissions.ts'
 import { DescribeGroupsApi } from '../../protocol/messages/15-describe-groups.ts'
+import { DescribeTransactionsApi } from '../../protocol/messages/65-describe-transactions.ts'
 import { type ClusterScan, describeTopics, knownAcls } from './cluster-scan.ts'
 import type { SourceScan } from './source-scan.ts'
 
@@ -28,19 +30,34 @@ const OWN: NamePattern = { name: '__lockstep', patternType: 'PREFIXED' }
 const ALL: NamePattern = { name: '*', patternType: 'LITERAL' }
 const MIRROR_TOPIC = ['CREATE', 'READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'] as const
 
+/** Without access, a link cannot tell that the source lacks this topic, and warns of possible loops. */
+const STATUS_TOPIC = '__lockstep_status'
+/** Its leaders show whether a list of groups is complete. */
+const OFFSETS_TOPIC = '__consumer_offsets'
+/** The transactional ids on which a cutover records its write block. */
+const BLOCK_MARKERS = 'lockstep-cutover:'
+
 const literal = (name: string): NamePattern => ({ name, patternType: 'LITERAL' })
 const isWide = ({ name, patternType }: NamePattern): boolean => name === '*' || patternType === 'PREFIXED'
 
-export async function sourceGrants(source: SourceScan, blocksWrites: boolean): Promise<Grant[]> {
+/** True if the grant shows that the principal may not see a selected topic. */
+export const hidesTopic = ({ resource, name }: Grant): boolean =>
+  resource === 'TOPIC' && name !== STATUS_TOPIC && name !== OFFSETS_TOPIC
+
+/** What the link and its readiness report need. */
+export async function sourceGrants(
+  source: SourceScan,
+  blocksWrites: boolean,
+  needsTransactions = false,
+): Promise<Grant[]> {
   const { kafka } = source.access.cluster
   const topics = [
     ...patternsOf(source, 'TOPIC', source.topicFilters),
-    ...source.selected.map(({ name }) => literal(name)),
+    ...[...source.selected.map(({ name }) => name), STATUS_TOPIC].map(literal),
   ]
-  // Without access, a link cannot tell that the source lacks this topic, and warns of possible loops.
-  const status = literal('__lockstep_status')
-  const found = await Promise.all([
-    grantsOn(source, 'TOPIC', [...topics, status], topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
+  const [onTopics, onOffsets, onGroups] = await Promise.all([
+    grantsOn(source, 'TOPIC', topics, topicDenials(kafka, ['READ', 'DESCRIBE_CONFIGS'])),
+    grantsOn(source, 'TOPIC', [literal(OFFSETS_TOPIC)], topicDenials(kafka, ['DESCRIBE'])),
     grantsOn(
       source,
       'GROUP',
@@ -48,7 +65,28 @@ export async function sourceGrants(source: SourceScan, blocksWrites: boolean): P
       withGroupConfigs(kafka, 'DESCRIBE_CONFIGS', groupDenials(kafka)),
     ),
   ])
-  return [...found.flat(), ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE'])]
+  const mayHaveTransactions =
+    needsTransactions || onTopics.some(hidesTopic) || source.selected.some(topic => topic.isTransactional !== false)
+  return [
+    ...onTopics,
+    ...(onTopics.some(({ name, operations }) => name === '*' && operations.includes('READ')) ? [] : onOffsets),
+    ...onGroups,
+    ...(mayHaveTransactions ? await transactionGrants(source) : []),
+    ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE']),
+  ]
+}
+
+/** DESCRIBE on all transactional ids. */
+export function transactionGrants(scan: ClusterScan): Promise<Grant[]> {
+  const ids = [ALL, ...aclPatterns(scan, 'TRANSACTIONAL_ID').filter(({ name }) => !name.startsWith(BLOCK_MARKERS))]
+  return grantsOn(scan, 'TRANSACTIONAL_ID', ids, transactionDenials(scan.access.cluster.kafka))
+}
+
+/** Lets nodes in client mode delete the groups of a drill's canary, if a denial has shown that those are closed. */
+export function withCanaryGrant(grants: readonly Grant[]): Grant[] {
+  const closed = grants.find(({ resource, name }) => resource === 'GROUP' && (name === ALL.name || name === OWN.name))
+  if (!closed) return [...grants]
+  return [...grants, { resource: 'GROUP', name: CANARY_PREFIX, patternType: 'PREFIXED', operations: ['DELETE'] }]
 }
 
 /** For nodes in client mode. */
@@ -61,22 +99,25 @@ export async function destinationGrants(destination: ClusterScan, source: Source
     OWN,
     ...source.selected.map(({ name }) => literal(name)),
   ]
-  const each =
-    (find: typeof missingOnGroup): Denials =>
-    names =>
-      mapAll(names, async name => (await find(kafka, name)).map(({ operation }) => operation))
   const found = await Promise.all([
     grantsOn(destination, 'TOPIC', topics, topicDenials(kafka, onTopics)),
-    grantsOn(
-      destination,
-      'GROUP',
-      [...patternsOf(destination, 'GROUP', source.groupFilters), OWN],
-      withGroupConfigs(kafka, 'ALTER_CONFIGS', each(missingOnGroup)),
-    ),
-    grantsOn(destination, 'TRANSACTIONAL_ID', [OWN], each(missingOnTransactionalId)),
+    groupGrants(destination, source),
+    grantsOn(destination, 'TRANSACTIONAL_ID', [OWN], each(kafka, missingOnTransactionalId)),
   ])
   return [...found.flat(), ...clusterGrants(destination, ['ALTER'])]
 }
+
+/** For nodes in client mode. */
+export function groupGrants(destination: ClusterScan, source: SourceScan): Promise<Grant[]> {
+  const { kafka } = destination.access.cluster
+  const groups = [...patternsOf(destination, 'GROUP', source.groupFilters), OWN]
+  return grantsOn(destination, 'GROUP', groups, withGroupConfigs(kafka, 'ALTER_CONFIGS', each(kafka, missingOnGroup)))
+}
+
+const each =
+  (kafka: KafkaClient, find: typeof missingOnGroup): Denials =>
+  names =>
+    mapAll(names, async name => (await find(kafka, name)).map(({ operation }) => operation))
 
 /** True if the cluster denies an operation on a topic that no ACL names, except for a wildcard. */
 export async function deniesAnyTopic(scan: ClusterScan): Promise<boolean> {
@@ -89,19 +130,18 @@ function patternsOf(scan: ClusterScan, resource: 'TOPIC' | 'GROUP', filters: rea
   const included = filters.flatMap(({ name, patternType, filterType }): NamePattern[] =>
     filterType === 'INCLUDE' && patternType !== 'REGEX' ? [{ name, patternType }] : [],
   )
-  const ofAcls = knownAcls(scan)
-    .filter(acl => acl.resourceType === AclResource[resource] && acl.resourceName !== '*')
-    .filter(
-      ({ resourceName: name }) => isSelected(filters, name) && !isNeverMirrored(name) && !name.startsWith(OWN.name),
-    )
-    .map(
-      (acl): NamePattern => ({
-        name: acl.resourceName,
-        patternType: acl.patternType === AclPattern.PREFIXED ? 'PREFIXED' : 'LITERAL',
-      }),
-    )
+  const ofAcls = aclPatterns(scan, resource).filter(({ name }) => isSelected(filters, name) && !isNeverMirrored(name))
   return [...included, ...ofAcls]
 }
+
+const aclPatterns = (scan: ClusterScan, resource: Grant['resource']): NamePattern[] =>
+  knownAcls(scan)
+    .filter(({ resourceType }) => resourceType === AclResource[resource])
+    .filter(({ resourceName: name }) => name !== '*' && !name.startsWith(OWN.name))
+    .map(acl => ({
+      name: acl.resourceName,
+      patternType: acl.patternType === AclPattern.PREFIXED ? 'PREFIXED' : 'LITERAL',
+    }))
 
 /**
  * The operations that are denied on the whole of each pattern. A denial on just any name of a prefix could come from an
@@ -171,12 +211,32 @@ const topicDenials =
 const groupDenials =
   ({ pool }: KafkaClient): Denials =>
   async groups => {
-    const { response } = await pool.sendToAny(to => to.send(DescribeGroupsApi, { groups }))
-    const refused = new Set(response.groups.flatMap(({ groupId, errorCode }) => (isRefusal(errorCode) ? groupId : [])))
+    const results = await pool.sendToAny(async to =>
+      to.versionFor(DescribeGroupsApi.key) === undefined
+        ? []
+        : (await to.send(DescribeGroupsApi, { groups })).response.groups,
+    )
+    const refused = new Set(results.flatMap(({ groupId, errorCode }) => (isRefusal(errorCode) ? groupId : [])))
     return groups.map(name => (refused.has(name) ? ['DESCRIBE'] : []))
   }
 
-/** ALTER_CONFIGS implies DESCRIBE_CONFIGS, so a refused description shows that both are denied. */
+/** As for groups. FindCoordinator would show the same, but it creates `__transaction_state`. */
+const transactionDenials =
+  ({ pool }: KafkaClient): Denials =>
+  async transactionalIds => {
+    const results = await pool.sendToAny(async to =>
+      to.versionFor(DescribeTransactionsApi.key) === undefined
+        ? []
+        : (await to.send(DescribeTransactionsApi, { transactionalIds })).response.transactionStates,
+    )
+    const refused = new Set(results.flatMap(one => (isRefusal(one.errorCode) ? one.transactionalId : [])))
+    return transactionalIds.map(name => (refused.has(name) ? ['DESCRIBE'] : []))
+  }
+
+/**
+ * ALTER_CONFIGS implies DESCRIBE_CONFIGS, so a refused description shows that both are denied. A principal that also
+ * serves a link may describe the configs already. If it may not read the group, it gets ALTER_CONFIGS too.
+ */
 const withGroupConfigs =
   ({ pool }: KafkaClient, operation: AclOperationName, others: Denials): Denials =>
   async groups => {
@@ -185,10 +245,10 @@ const withGroupConfigs =
       others(groups),
       pool.sendToAny(to => describeGroupConfigs(to, synced)),
     ])
-    return groups.map((name, index) => [
-      ...(denied[index] ?? []),
-      ...(configs.get(name)?.kind === 'denied' ? [operation] : []),
-    ])
+    return groups.map((name, index) => {
+      const [kind, lacking] = [configs.get(name)?.kind, denied[index] ?? []]
+      return kind === 'denied' || (kind === 'configs' && lacking.includes('READ')) ? [...lacking, operation] : lacking
+    })
   }
 
 /** Before Kafka 2.8, only the refusal of DescribeAcls shows that the cluster is closed to the principal. */

@@ -1,6 +1,7 @@
 /** Runs the link's preflight checks against the source, and takes an inventory of what the link would copy. */
 import { mapAll, mapBounded } from '../../core/bounded-work.ts'
 import { systemClock } from '../../core/clock.ts'
+import { messageOf } from '../../core/errors.ts'
 import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { type SourceSample, sampleSource } from '../../destination/client/preview/source-sample.ts'
@@ -9,9 +10,17 @@ import { connectionSettings } from '../../link/config/connection-settings.ts'
 import { type LinkConfigs, parseLinkConfigs } from '../../link/config/link-configs.ts'
 import { isSelected, type NameFilter, parseNameFilters } from '../../link/config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../link/config/topic-rules.ts'
-import type { SourceCluster, SourceGroup, SourceSurvey } from '../../link/ports/index.ts'
+import {
+  aclSyncApis,
+  groupSyncApis,
+  type SourceCluster,
+  type SourceGroup,
+  type SourceSurvey,
+} from '../../link/ports/index.ts'
 import { checkReach } from '../../link/remote/checks/reach-checks.ts'
 import { groupKinds } from '../../link/tasks/groups/group-kinds.ts'
+import { isTransactional as isOfTransaction } from '../../protocol/batches/batch-header.ts'
+import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { kafkaSource } from '../../source/source-cluster.ts'
 import type { PlanRequest } from '../plan-request.ts'
 import { type ClusterScan, orUnknown, scanCluster } from './cluster-scan.ts'
@@ -29,18 +38,22 @@ export interface SourceScan extends ClusterScan {
   readonly leftOut: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
+  /** Why the list of groups is incomplete. */
+  readonly groupsProblem: string | undefined
   /** The selected groups that have offsets in the selected topics. Undefined if the offsets could not be read. */
   readonly readingGroups: readonly string[] | undefined
   /** Those that write to the selection, and that the principal may describe. */
   readonly transactionalIds: readonly string[]
+  /** Further ones may have expired, or be hidden. */
+  readonly hidesTransactionalIds: boolean
   /** Of the topics that may have the most offset gaps. */
   readonly samples: readonly SourceSample[]
 }
 
 const SAMPLED_TOPICS = 20
 
-export const mayHaveGaps = ({ isCompacted, isTransactional }: TopicInventory): boolean =>
-  isCompacted === true || isTransactional === true
+export const mayHaveGaps = ({ isCompacted, isTransactional, hasGaps }: TopicInventory): boolean =>
+  isCompacted === true || isTransactional === true || hasGaps === true
 
 export const offsetsIn = ({ startOffsets = [], endOffsets = [] }: TopicInventory): number =>
   Math.max(0, (total(endOffsets) ?? 0) - (total(startOffsets) ?? 0))
@@ -64,7 +77,7 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       securityProtocol,
       expectedClusterId: undefined,
       ownClusterId: destinationId,
-      neededApis: () => true,
+      neededApis: api => !groupSyncApis.includes(api) && !aclSyncApis.includes(api),
     })
     if (survey.clusterId === destinationId)
       throw new Error('the source and the destination are the same cluster. Check both addresses')
@@ -80,15 +93,19 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       .filter(({ name }) => !isLeftOutOfAutoCreate(name))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
     progress(`Measuring ${topics.length} topics`)
-    const [selected, listing] = await Promise.all([
+    const [measured, listing] = await Promise.all([
       inventoryOf(scan, topics, request.sampleMs),
-      orUnknown(source.listGroups()),
+      source.listGroups().catch((problem: unknown) => ({ groups: [], problem })),
     ])
-    const transactional = selected.filter(({ isTransactional }) => isTransactional)
+    const transactional = measured.filter(({ isTransactional }) => isTransactional)
     const writers = await mapAll(transactional, ({ name }) => orUnknown(source.transactionalWriters(name)))
-    const listed = listing?.groups.filter(({ groupId }) => isSelected(groupFilters, groupId))
-    const readingGroups = listed && (await orUnknown(groupsReading(source, listed, selected)))
+    const groups = listing.problem
+      ? undefined
+      : listing.groups.filter(({ groupId }) => isSelected(groupFilters, groupId))
+    const readingGroups = groups && (await orUnknown(groupsReading(source, groups, measured)))
     progress('Sampling offset gaps')
+    const samples = await sampleLogs(source, measured)
+    const selected = measured.map(topic => withSample(topic, samples.get(topic.name)))
     return {
       ...scan,
       configs,
@@ -98,10 +115,12 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       line: survey.line,
       selected,
       leftOut: matching.map(({ name }) => name).filter(isLeftOutOfAutoCreate),
-      groups: listing?.problem ? undefined : listed,
+      groups,
+      groupsProblem: listing.problem ? messageOf(listing.problem) : undefined,
       readingGroups,
       transactionalIds: [...new Set(writers.flatMap(found => found?.transactionalIds ?? []))],
-      samples: request.destination ? await sampleGaps(source, selected) : [],
+      hidesTransactionalIds: writers.some(found => !found || found.unnamed > 0 || found.error !== undefined),
+      samples: selected.filter(mayHaveGaps).flatMap(({ name }) => samples.get(name) ?? []),
     }
   } finally {
     await source.close()
@@ -123,21 +142,39 @@ async function groupsReading(
   return byKind.flat()
 }
 
-/** The same sample as in the dry run of a mirror in client mode. */
-async function sampleGaps(source: SourceCluster, topics: readonly TopicInventory[]): Promise<SourceSample[]> {
-  const largest = topics
-    .filter(mayHaveGaps)
-    .sort((a, b) => offsetsIn(b) - offsetsIn(a))
-    .slice(0, SAMPLED_TOPICS)
-  const samples = await mapBounded(largest, 4, ({ name, startOffsets = [], endOffsets = [] }) =>
-    orUnknown(
+interface LogSample extends SourceSample {
+  readonly hasTransactions: boolean
+}
+
+/**
+ * The same sample as in the dry run of a mirror in client mode. It also takes the largest topics without known gaps,
+ * because only the log shows the transactions of a producer that Kafka has forgotten.
+ */
+async function sampleLogs(source: SourceCluster, topics: readonly TopicInventory[]): Promise<Map<string, LogSample>> {
+  const bySize = topics.filter(topic => offsetsIn(topic) > 0).sort((a, b) => offsetsIn(b) - offsetsIn(a))
+  const largest = [...Map.groupBy(bySize, mayHaveGaps).values()].flatMap(alike => alike.slice(0, SAMPLED_TOPICS))
+  const samples = new Map<string, LogSample>()
+  await mapBounded(largest, 4, async ({ name, startOffsets = [], endOffsets = [] }) => {
+    let hasTransactions = false
+    const sample = await orUnknown(
       sampleSource({
         startOffsets,
         endOffsets: async () => new Map(endOffsets.entries()),
-        readBatches: (partition, offset, maxBytes) =>
-          source.readBatches(name, partition, { offset, maxBytes, isolation: 'read_committed' }),
+        async readBatches(partition, offset, maxBytes) {
+          const batches = await source.readBatches(name, partition, { offset, maxBytes, isolation: 'read_committed' })
+          hasTransactions ||= batchesIn(batches).some(isOfTransaction)
+          return batches
+        },
       }),
-    ),
-  )
-  return samples.filter(sample => sample !== undefined)
+    )
+    if (sample) samples.set(name, { ...sample, hasTransactions })
+  })
+  return samples
+}
+
+function withSample(topic: TopicInventory, sample: LogSample | undefined): TopicInventory {
+  const isTransactional = sample?.hasTransactions || topic.isTransactional
+  const isRead = sample ? sample.isComplete : topic.startOffsets && topic.endOffsets && offsetsIn(topic) === 0
+  const hasGaps = (sample?.gapOffsets ?? 0) > 0
+  return { ...topic, isTransactional, hasGaps, mayHideTransactions: isTransactional === false && !isRead }
 }

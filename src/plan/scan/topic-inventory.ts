@@ -13,7 +13,7 @@ export interface TopicInventory {
   readonly name: string
   readonly partitions: number
   readonly replicationFactor: number
-  /** Of one replica, without tiered storage. */
+  /** Of each partition's largest replica, without tiered storage. */
   readonly bytes: number | undefined
   readonly recordsPerSecond: number | undefined
   readonly bytesPerSecond: number | undefined
@@ -22,9 +22,13 @@ export interface TopicInventory {
   readonly startOffsets: readonly number[] | undefined
   readonly endOffsets: readonly number[] | undefined
   readonly isCompacted: boolean | undefined
-  readonly isTiered: boolean
-  /** A transactional producer has written within `producer.id.expiration.ms`. */
+  readonly isTiered: boolean | undefined
+  /** A transactional producer has written within `producer.id.expiration.ms`, or a sample of the log shows one. */
   readonly isTransactional: boolean | undefined
+  /** Kafka has forgotten older producers, and no sample has covered the whole log. */
+  readonly mayHideTransactions?: boolean
+  /** A sample of the log has offsets without a committed record. */
+  readonly hasGaps?: boolean
   /** The names of the configs that the topic sets itself. */
   readonly overrides: readonly string[]
 }
@@ -41,12 +45,18 @@ export const HIDDEN_TOPIC: TopicInventory = {
   startOffsets: undefined,
   endOffsets: undefined,
   isCompacted: undefined,
-  isTiered: false,
+  isTiered: undefined,
   isTransactional: undefined,
   overrides: [],
 }
 
-type Place = { readonly topic: string; readonly partition: number; readonly leader: number }
+interface Place {
+  readonly topic: string
+  readonly partition: number
+  readonly leader: number
+  readonly replicas: readonly number[]
+}
+
 type Configs = Pick<TopicInventory, 'isCompacted' | 'isTiered' | 'overrides'>
 
 const CONFIGS_PER_REQUEST = 500
@@ -57,6 +67,10 @@ export const total = (values: readonly (number | undefined)[]): number | undefin
     (sum, value) => (sum === undefined || value === undefined ? undefined : sum + value),
     0,
   )
+
+/** Undefined if the topic may have further bytes in tiered storage. */
+export const wholeBytes = ({ bytes, isTiered }: TopicInventory): number | undefined =>
+  isTiered === false ? bytes : undefined
 
 const allKnown = <T>(values: readonly (T | undefined)[]): T[] | undefined =>
   values.every(value => value !== undefined) ? [...values] : undefined
@@ -70,7 +84,12 @@ export async function inventoryOf(
   const { client } = cluster
   const places = topics.map(({ name, partitions }) =>
     partitions
-      .map(({ partitionIndex: partition, leaderId: leader }) => ({ topic: name, partition, leader }))
+      .map(({ partitionIndex, leaderId, replicaNodes }) => ({
+        topic: name,
+        partition: partitionIndex,
+        leader: leaderId,
+        replicas: replicaNodes,
+      }))
       .sort((a, b) => a.partition - b.partition),
   )
   // All calls start in one turn, so each broker gets one request.
@@ -104,7 +123,10 @@ export async function inventoryOf(
     const growth = (key: 'ends' | 'sizes'): (number | undefined)[] =>
       (last[key][index] ?? []).map((now, partition) => {
         const before = first[key][index]?.[partition]
-        return now === undefined || before === undefined ? undefined : Math.max(0, now - before) / seconds
+        if (now === undefined || before === undefined) return undefined
+        // If retention or compaction has shrunk a log meanwhile, only an unchanged end offset shows its growth.
+        if (now >= before) return (now - before) / seconds
+        return last.ends[index]?.[partition] === first.ends[index]?.[partition] ? 0 : undefined
       })
     const transactional = producers[index] ?? []
     return {
@@ -118,7 +140,7 @@ export async function inventoryOf(
       startOffsets: allKnown(starts[index] ?? []),
       endOffsets: allKnown(last.ends[index] ?? []),
       isTransactional: transactional.includes(true) || (allKnown(transactional) && false),
-      ...(configs.get(name) ?? { isCompacted: undefined, isTiered: false, overrides: [] }),
+      ...(configs.get(name) ?? { isCompacted: undefined, isTiered: undefined, overrides: [] }),
     }
   })
 }
@@ -131,7 +153,11 @@ async function replicaSizes(cluster: HostCluster): Promise<(place: Place) => num
       for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
         if (!isFutureKey) sizes.set(`${broker}/${name}/${partitionIndex}`, Number(partitionSize))
   })
-  return ({ leader, topic, partition }) => sizes.get(`${leader}/${topic}/${partition}`)
+  // A Lockstep node that leads a mirror may keep only its tail, so the largest replica counts.
+  return ({ leader, replicas, topic, partition }) => {
+    const sizeAt = (broker: number): number | undefined => sizes.get(`${broker}/${topic}/${partition}`)
+    return sizeAt(leader) === undefined ? undefined : Math.max(...replicas.map(broker => sizeAt(broker) ?? 0))
+  }
 }
 
 async function readConfigs({ pool }: KafkaClient, topics: readonly DescribedTopic[]): Promise<Map<string, Configs>> {

@@ -10,31 +10,41 @@ const BLOCK_MAX = Math.floor(2 ** 31 / BLOCK) - 1
 /** The first DescribeCluster version with fenced brokers. */
 const FENCED_VERSION = 2
 
+export interface UsedIds {
+  readonly ids: readonly number[]
+  /** False if the voters could not be read. The brokers' configs do not name those of a dynamic quorum. */
+  readonly hasControllers: boolean
+}
+
 /** Metadata omits stopped brokers, and no single request shows them in every release. A node checks its id again. */
-export async function usedIds({ access, brokers, topics, brokerConfig }: ClusterScan): Promise<number[]> {
+export async function usedIds({ access, brokers, topics, brokerConfig }: ClusterScan): Promise<UsedIds> {
   const { pool } = access.cluster.kafka
   const ofMetadataLog = { topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] }
+  const withFenced = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
   const [cluster, quorum] = await Promise.all([
+    // A broker closes the connection at a version that it lacks, which would fail the other request too.
     orUnknown(
-      pool.sendToAny(to =>
-        to.send(
-          DescribeClusterApi,
-          { includeClusterAuthorizedOperations: false, includeFencedBrokers: true },
-          { version: FENCED_VERSION },
-        ),
+      pool.sendToAny(async to =>
+        (to.versionFor(DescribeClusterApi.key) ?? 0) < FENCED_VERSION
+          ? undefined
+          : to.send(DescribeClusterApi, withFenced),
       ),
     ),
     orUnknown(pool.sendToAny(to => to.send(DescribeQuorumApi, ofMetadataLog))),
   ])
+  const staticVoters = itemsOf(brokerConfig?.get('controller.quorum.voters')?.value ?? '').map(Number.parseFloat)
   const { currentVoters = [], observers = [] } = quorum?.response.topics[0]?.partitions[0] ?? {}
   const ids = [
     ...brokers.map(({ id }) => id),
     ...topics.flatMap(({ partitions }) => partitions.flatMap(({ replicaNodes }) => replicaNodes)),
     ...(cluster?.response.brokers.map(({ brokerId }) => brokerId) ?? []),
     ...[...currentVoters, ...observers].map(({ replicaId }) => replicaId),
-    ...itemsOf(brokerConfig?.get('controller.quorum.voters')?.value ?? '').map(Number.parseFloat),
+    ...staticVoters,
   ]
-  return [...new Set(ids)].filter(id => id >= 0)
+  return {
+    ids: [...new Set(ids)].filter(id => id >= 0),
+    hasControllers: currentVoters.length + staticVoters.length > 0,
+  }
 }
 
 export const blockOf = (id: number): number => id - (id % BLOCK)

@@ -13,6 +13,8 @@ const DELTA_MS_MAX = 2 ** 48
 export const repackedBytesMax = (sizeBytes: number, recordCount: number): number =>
   sizeBytes + RECORD_GROWTH_BYTES_MAX * recordCount
 
+type RepackedHeader = Pick<BatchHeader, 'baseTimestamp' | 'recordCount'>
+
 export interface RepackOptions {
   /** A batch exceeds this only with its first record. */
   readonly batchBytesMax: number
@@ -25,7 +27,7 @@ export interface RepackOptions {
  * is invalid, or timestamps are thousands of years apart.
  */
 export function repackRecords(
-  headers: readonly BatchHeader[],
+  headers: readonly RepackedHeader[],
   sections: readonly Buffer[],
   options: RepackOptions,
 ): Buffer[] | undefined {
@@ -92,7 +94,7 @@ class Packer {
     this.#options = options
   }
 
-  addBatch({ baseTimestamp, recordCount }: BatchHeader, reader: Reader): boolean {
+  addBatch({ baseTimestamp, recordCount }: RepackedHeader, reader: Reader): boolean {
     const shiftMs = Number(baseTimestamp - this.#origin)
     if (Math.abs(shiftMs) > DELTA_MS_MAX) return false
     for (let index = 0; index < recordCount; index++) {

@@ -162,6 +162,10 @@ export class InSyncReplicas {
     this.#followers.get(replicaId)?.recordSent(offsets)
   }
 
+  followerEnd(id: number): number {
+    return this.#followers.get(id)?.endOffset ?? -1
+  }
+
   /** Log ends of the followers, -1 for one that has not fetched in this epoch. */
   get followerEnds(): ReadonlyMap<number, number> {
     return new Map(Array.from(this.#followers, ([id, { endOffset }]) => [id, endOffset]))

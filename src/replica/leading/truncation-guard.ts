@@ -110,7 +110,7 @@ export class TruncationGuard {
     const { target, follower, led } = fetch
     if (led && target.lastFetchedEpoch === led.leaderEpoch && target.fetchOffset > led.log.logEndOffset)
       this.#overtaken(led, follower, target.fetchOffset)
-    const comparison = this.#comparisons.get(key)
+    const comparison = this.#comparisons.size > 0 ? this.#comparisons.get(key) : undefined
     if (!comparison || !this.#followersOf(comparison.identity).includes(follower.replicaId)) return
     const reported = { ...follower, epoch: target.lastFetchedEpoch, endOffset: target.fetchOffset }
     if (comparison.state === 'confirmed') return this.#checkLateFollower(comparison, reported)

@@ -2,8 +2,9 @@
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { offsets } from '../fakes/fetches.ts'
+import { offsets, query, target } from '../fakes/fetches.ts'
 import { ALL, assertLikeFullCopy, BROKERS, dated, LIMIT, Mirror, NODES } from '../fakes/tailed-mirror.ts'
+import { fetchFromLog } from '../fetch-from-log.ts'
 import type { FollowedPartition } from '../following/followed-partition.ts'
 import { MirrorWriter } from '../mirror-writer.ts'
 import { bytesFrom, estimatedBytesAtRisk, expiredEnd } from './tail-retention.ts'
@@ -88,6 +89,14 @@ test('a read that no broker serves is an error that followers retry, and never a
   await mirror.cluster.kill(2, 'process')
   mirror.cluster.unreachable.add(1)
   strictEqual((await mirror.fetch(0)).errorCode, ErrorCode.REPLICA_NOT_AVAILABLE)
+  // A consumer would retry at once, so its fetch waits as it does for records.
+  const startMs = mirror.clock.monotonicMs()
+  const consumed = query([target(mirror.leader, { fetchOffset: 0 })], { maxWaitMs: 500 })
+  const [refused] = await mirror.done(fetchFromLog(mirror.replicas, consumed, mirror.clock))
+  deepStrictEqual(
+    [refused?.errorCode, mirror.clock.monotonicMs() - startMs >= 500],
+    [ErrorCode.REPLICA_NOT_AVAILABLE, true],
+  )
   await rejects(mirror.leader.whole.offsetForTimestamp(0n), { errorCode: ErrorCode.REPLICA_NOT_AVAILABLE })
   strictEqual(mirror.leader.lostRange, undefined)
   mirror.cluster.unreachable.clear()

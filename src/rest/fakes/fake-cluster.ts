@@ -78,6 +78,7 @@ export function fakeGroups(
     describe: groupId => groups.find(group => group.groupId === groupId),
     lags: async group => lags(group),
     coordinatorId: () => 1,
+    deleteGroup: async () => {},
   }
 }
 

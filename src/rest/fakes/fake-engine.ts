@@ -89,6 +89,12 @@ export class FakeEngine implements LinkEngine {
     ]
   }
 
+  fencedRetentionKeys = (_topic: string): readonly string[] => []
+
+  async alterOwnRetention(...request: Parameters<LinkEngine['alterOwnRetention']>) {
+    this.#record('alterOwnRetention', ...request)
+  }
+
   describeDefinition(name: string) {
     this.describeLink(name)
     return { configs: new Map([['bootstrap.servers', 'west:9092']]), syncedTopicConfigs: [] }
@@ -192,6 +198,11 @@ export class FakeEngine implements LinkEngine {
 
   listWithheldAclChanges(): WithheldAclChangeView[] | undefined {
     return this.withheldAclChanges
+  }
+
+  readBatches: LinkEngine['readBatches'] = async (link, request) => {
+    this.#record('readBatches', link, request)
+    return { batches: Buffer.alloc(0), nextOffset: request.toOffset, logStartOffset: 0, logEndOffset: request.toOffset }
   }
 
   runTask(link: string, task: string): void {

@@ -51,6 +51,18 @@ export function consumerGroupRoutes(app: RestApp, context: RestContext): void {
     return await groupData(context, base, await existingGroup(context, id))
   })
 
+  app.delete(
+    ROOT,
+    operation('Delete a group without members, and its offsets', GroupParams, 204),
+    async (request, reply) => {
+      const id = request.params.consumer_group_id
+      admit(context, request, [{ operation: 'delete', resource: 'group', name: id }])
+      await existingGroup(context, id)
+      await context.groups.deleteGroup(id)
+      return reply.status(204).send(null)
+    },
+  )
+
   app.get(
     `${ROOT}/consumers`,
     operation('List members of a consumer group', GroupParams, ConsumerDataList),
@@ -140,7 +152,9 @@ async function groupData(context: RestContext, base: string, group: GroupView): 
     state: upper(group.state),
     type: upper(group.type),
     is_mixed_consumer_group: false,
-    coordinator: { related: `${base}/brokers/${await context.groups.coordinatorId(group.groupId)}` },
+    coordinator: {
+      related: `${base}/brokers/${group.coordinatorId ?? (await context.groups.coordinatorId(group.groupId))}`,
+    },
     consumers: { related: `${self}/consumers` },
     lag_summary: { related: `${self}/lag-summary` },
   }

@@ -18,7 +18,7 @@ const operation = operationsOf('consumer groups')
 const ROOT = '/kafka/v3/clusters/:cluster_id/consumer-groups/:consumer_group_id'
 const LagParams = Type.Object({ ...GroupParams.properties, topic_name: Type.String(), partition_id: PathNumber })
 
-/** A lag whose log end is known: the others are not told, since v3 has no way to say it. */
+/** A lag whose log end is known: the rows of v3 cannot express the others. */
 type KnownLag = GroupLagView & { readonly logEndOffset: number }
 
 export function consumerLagRoutes(app: RestApp, context: RestContext): void {
@@ -30,10 +30,13 @@ export function consumerLagRoutes(app: RestApp, context: RestContext): void {
       const base = admit(context, request, groupNeed(id))
       const isVisible = (topic: string) =>
         context.access.firstDenied(clientOf(request), topicNeed('describe', topic)) === undefined
-      const lags = await knownLags(context, id)
+      const lags = (await context.groups.lags(await existingGroup(context, id))).filter(({ topic }) => isVisible(topic))
       const place = groupPlace(context, base, id)
-      const data = lags.filter(({ topic }) => isVisible(topic)).map(lag => lagData(place, lag))
-      return listOf('KafkaConsumerLagList', `${place.self}/lags`, data) satisfies ConsumerLagDataList
+      const data = lags.filter(isKnown).map(lag => lagData(place, lag))
+      return {
+        ...listOf('KafkaConsumerLagList', `${place.self}/lags`, data),
+        ...unknownLags(lags),
+      } satisfies ConsumerLagDataList
     },
   )
 
@@ -66,7 +69,8 @@ function summaryRoute(app: RestApp, context: RestContext): void {
       const base = admit(context, request, groupNeed(id))
       const isVisible = (topic: string) =>
         context.access.firstDenied(clientOf(request), topicNeed('describe', topic)) === undefined
-      const lags = (await knownLags(context, id)).filter(({ topic }) => isVisible(topic))
+      const all = (await context.groups.lags(await existingGroup(context, id))).filter(({ topic }) => isVisible(topic))
+      const lags = all.filter(isKnown)
       const [first, ...others] = lags
       if (!first) throw restError('GROUP_NOT_FOUND', { what: `lag of consumer group "${id}"` })
       const largest = others.reduce((max, lag) => (lagOf(lag) > lagOf(max) ? lag : max), first)
@@ -85,6 +89,7 @@ function summaryRoute(app: RestApp, context: RestContext): void {
         total_lag: lags.reduce((sum, lag) => sum + lagOf(lag), 0),
         max_lag_consumer: { related: `${self}/consumers/${segment(member?.memberId ?? '')}` },
         max_lag_partition: { related: `${base}/topics/${segment(topic)}/partitions/${partition}` },
+        ...unknownLags(all),
       } satisfies ConsumerGroupLagSummaryData
     },
   )
@@ -92,8 +97,17 @@ function summaryRoute(app: RestApp, context: RestContext): void {
 
 async function knownLags(context: RestContext, groupId: string): Promise<KnownLag[]> {
   const lags = await context.groups.lags(await existingGroup(context, groupId))
-  return lags.flatMap(lag => (lag.logEndOffset === null ? [] : [{ ...lag, logEndOffset: lag.logEndOffset }]))
+  return lags.filter(isKnown)
 }
+
+function unknownLags(lags: readonly GroupLagView[]): Pick<ConsumerLagDataList, 'unknown_lags'> {
+  const unknown = lags
+    .filter(lag => lag.logEndOffset === null)
+    .map(lag => ({ topic_name: lag.topic, partition_id: lag.partition, current_offset: lag.currentOffset }))
+  return unknown.length > 0 ? { unknown_lags: unknown } : {}
+}
+
+const isKnown = (lag: GroupLagView): lag is KnownLag => lag.logEndOffset !== null
 
 /** Commit and log end are not read at one moment: a commit that is ahead is no negative lag. */
 const lagOf = ({ currentOffset, logEndOffset }: KnownLag): number => Math.max(0, logEndOffset - currentOffset)

@@ -7,6 +7,7 @@ import { LinkParams } from '../schemas/envelope.ts'
 import { CheckDefinitionBody, CheckedDefinitionData, LinkDefinitionData } from '../schemas/link-definition.ts'
 import { createRequest } from './links.ts'
 import { mirrorRequest } from './mirrors.ts'
+import { warningData } from './warning-data.ts'
 
 const operation = operationsOf('links')
 const ROOT = '/kafka/v3/clusters/:cluster_id/links/:link_name/definition'
@@ -38,10 +39,11 @@ export function linkDefinitionRoutes(app: RestApp, context: RestContext): void {
       const prefix = checked.configs.get('cluster.link.prefix') ?? ''
       for (const { sourceTopicName } of newMirrors)
         admit(context, request, [{ operation: 'create', resource: 'topic', name: prefix + sourceTopicName }])
+      const { warnings: previews, warning_codes: codes } = warningData(checked.mirrorPreviews)
       return {
         ...definitionData(checked),
         mirror_errors: checked.mirrorErrors,
-        ...(checked.mirrorPreviews.length > 0 ? { mirror_previews: checked.mirrorPreviews } : {}),
+        ...(previews.length > 0 ? { mirror_previews: previews, mirror_preview_codes: codes } : {}),
         recreated_topics: checked.recreatedTopics,
         conflicting_topics: checked.conflictingTopics,
       }

@@ -116,6 +116,7 @@ export function createRequest(name: string, body: CreateLinkBody): CreateLinkReq
     destinationClusterId: body.destination_cluster_id ?? undefined,
     remoteClusterId: body.remote_cluster_id ?? undefined,
     clusterLinkId: body.cluster_link_id ?? undefined,
+    ...(typeof body.connection_from === 'string' && { connectionFrom: body.connection_from }),
     // A null must not become the empty value, which turns host name verification off.
     configs: new Map(
       (body.configs ?? [])

@@ -50,6 +50,7 @@ export function alterData(
     groupOffsets: groupOffsets.map(offsets => ({ ...offsets, groupId: offsets.group })),
     messagesTruncated: row.messagesTruncated,
     partitions: row.partitions.map(part => ({ deletedAtSource: null, ...part })),
+    recopy: row.recopy,
     recoveryPoint: row.recovery,
     offsetSyncMs: row.offsetSyncMs,
     sourceLastWriteAgeMs: row.sourceLastWriteAgeMs,

@@ -9,7 +9,8 @@ import {
   mirrorActionOptions,
   mirrorActions,
 } from '../../core/mirror-actions.ts'
-import type { CreateMirrorRequest, MirrorSelection, MirrorView } from '../../link/api/engine-api.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { CreateMirrorRequest, ExportedRange, MirrorSelection, MirrorView } from '../../link/api/engine-api.ts'
 import { admit, admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { restError } from '../errors.ts'
 import { operationsOf } from '../operation.ts'
@@ -23,6 +24,7 @@ import {
   MirrorDataList,
   MirrorStateChangeList,
 } from '../schemas/mirrors.ts'
+import type { ExportedRange as ExportedRangeBody } from '../schemas/recopy.ts'
 import { warningFields } from '../schemas/warnings.ts'
 import { lagFieldsOf } from './lag-fields.ts'
 import { alterData, mirrorData } from './mirror-responses.ts'
@@ -192,7 +194,14 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
           .map(name => [name, request.body[mirrorActionOptions[name].field]])
           .filter(([, value]) => typeof value === 'boolean'),
       )
-      const rows = await context.engine.alterMirrors(link, action, { ...options, selection, validateOnly, together })
+      const exported = request.body.exported?.map(exportedRange)
+      const rows = await context.engine.alterMirrors(link, action, {
+        ...options,
+        ...(exported && { exported }),
+        selection,
+        validateOnly,
+        together,
+      })
       return {
         kind: kindOf(action),
         metadata: { self: `${base}/links/${link}/mirrors`, resource_name: null },
@@ -201,6 +210,14 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
     },
   )
 }
+
+/** The id is only compared with that of the topic. */
+const exportedRange = (range: ExportedRangeBody): ExportedRange => ({
+  topicId: range.topic_id as Uuid,
+  partition: range.partition,
+  fromOffset: range.from_offset,
+  toOffset: range.to_offset,
+})
 
 function requireTopicPermissions(context: RestContext, request: FastifyRequest, names: readonly string[]): void {
   const operations = ['alter', 'describe'] as const

@@ -1,7 +1,7 @@
 /** Configs of topics: list, describe, set, reset, change several; and those that a topic would have. */
 import { Type } from 'typebox'
 import type { ConfigChange, ConfigView } from '../cluster-ports.ts'
-import { admit, type RestApp, type RestContext } from '../context.ts'
+import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster, topicNeed } from '../ports.ts'
@@ -100,7 +100,7 @@ function batchRoute(app: RestApp, context: RestContext): void {
         changeOf({ name, value: value ?? null, operation: operation ?? 'SET' }),
       )
       const validateOnly = query.validate_only === 'true' || body.validate_only === true
-      await context.cluster.alterTopicConfigs(topic, changes, { validateOnly })
+      await alterConfigs(context, topic, changes, { validateOnly })
       return reply.status(204).send(null)
     },
   )
@@ -127,7 +127,7 @@ function singleRoutes(app: RestApp, context: RestContext): void {
       await existingTopic(context, topic)
       await existingConfig(context, topic, name)
       const change = changeOf({ name, operation: 'SET', value: request.body.value ?? null })
-      await context.cluster.alterTopicConfigs(topic, [change], { validateOnly: false })
+      await alterConfigs(context, topic, [change], { validateOnly: false })
       return reply.status(204).send(null)
     },
   )
@@ -141,10 +141,33 @@ function singleRoutes(app: RestApp, context: RestContext): void {
       await existingTopic(context, topic)
       await existingConfig(context, topic, name)
       const change: ConfigChange = { name, operation: 'DELETE', value: null }
-      await context.cluster.alterTopicConfigs(topic, [change], { validateOnly: false })
+      await alterConfigs(context, topic, [change], { validateOnly: false })
       return reply.status(204).send(null)
     },
   )
+}
+
+/** The link engine keeps a fenced mirror's own retention. Both parts of a request are validated before either changes. */
+async function alterConfigs(
+  context: RestContext,
+  topic: string,
+  changes: readonly ConfigChange[],
+  options: { validateOnly: boolean },
+): Promise<void> {
+  const { engine, cluster } = context
+  const keys = engine.fencedRetentionKeys(topic)
+  const others = changes.filter(({ name }) => !keys.includes(name))
+  if (others.length === changes.length) return await cluster.alterTopicConfigs(topic, changes, options)
+  const own = changes.filter(({ name }) => keys.includes(name))
+  const retention = new Map(own.map(({ name, operation, value }) => [name, operation === 'SET' ? value : null]))
+  if (retention.size < own.length)
+    throw restError('BODY_INVALID', { problem: 'a config may be changed only once in a request' })
+  requireReady(context)
+  if (others.length > 0) {
+    await engine.alterOwnRetention(topic, retention, { validateOnly: true })
+    await cluster.alterTopicConfigs(topic, others, options)
+  }
+  await engine.alterOwnRetention(topic, retention, options)
 }
 
 function changeOf(change: ConfigChange): ConfigChange {

@@ -43,6 +43,7 @@ export function verificationRoutes(app: RestApp, context: RestContext): void {
         partitions: body.partitions ?? undefined,
         fromOffset: body.from_offset ?? undefined,
         toOffset: body.to_offset ?? undefined,
+        ...(body.last_offsets && { lastOffsets: body.last_offsets }),
         maxBytesPerSecond: body.max_bytes_per_second ?? undefined,
       })
       if (!(request.headers.accept ?? '').includes('text/event-stream'))

@@ -62,7 +62,15 @@ export const ConsumerLagData = item('KafkaConsumerLag', {
 })
 export type ConsumerLagData = Static<typeof ConsumerLagData>
 
-export const ConsumerLagDataList = list('KafkaConsumerLagList', ConsumerLagData)
+/** The committed offsets that are left out, because their log end offset could not be read. Absent if there are none. */
+const UnknownLags = Type.Optional(
+  Type.Array(Type.Object({ topic_name: Type.String(), partition_id: Type.Integer(), current_offset: Type.Integer() })),
+)
+
+export const ConsumerLagDataList = Type.Object({
+  ...list('KafkaConsumerLagList', ConsumerLagData).properties,
+  unknown_lags: UnknownLags,
+})
 export type ConsumerLagDataList = Static<typeof ConsumerLagDataList>
 
 export const ConsumerGroupLagSummaryData = item('KafkaConsumerGroupLagSummary', {
@@ -76,5 +84,6 @@ export const ConsumerGroupLagSummaryData = item('KafkaConsumerGroupLagSummary', 
   total_lag: Type.Integer(),
   max_lag_consumer: Related,
   max_lag_partition: Related,
+  unknown_lags: UnknownLags,
 })
 export type ConsumerGroupLagSummaryData = Static<typeof ConsumerGroupLagSummaryData>

@@ -1,5 +1,6 @@
 /** Sums up the rows of a failover or its dry run, for the CLI and the stored report. Pure. */
 import { byteText } from '../../core/byte-text.ts'
+import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
@@ -21,6 +22,7 @@ export interface Risk {
 
 /** What a plan sets. */
 const SHORT_SYNC_MS = 5000
+const NAMES_MAX = 2
 const NAME_LENGTH_MAX = 30
 /** These can mean that records or output are missing, or that producers cannot start. */
 const FIRST: readonly string[] = [
@@ -40,6 +42,19 @@ const FIRST: readonly string[] = [
 ] satisfies (WarningCode | 'REFUSED')[]
 /** The text on repeated records says most of what these say. */
 const LAST: readonly string[] = ['GROUPS_REWOUND', 'GROUPS_NOT_SYNCED', 'ENDS_WITH_MARKER'] satisfies WarningCode[]
+/** These are about the whole request. The first row returns them, whichever topic that is. */
+const OF_REQUEST: readonly string[] = [
+  'TOPICS_LEFT_BEHIND',
+  'RECORDS_DIFFER',
+  'CLUSTERS_DIFFER',
+  'NOT_COMPARED',
+  'LOCKOUT',
+  'ACCESS_LOST',
+  'ACCESS_GAINED',
+  'ACCESS_UNKNOWN',
+  'CREDENTIALS_NOT_COPIED',
+  'QUOTAS_NOT_COPIED',
+] satisfies WarningCode[]
 
 export function failoverSummary(rows: readonly AlterRow[]): FailoverSummary {
   const accepted = rows.filter(row => !row.error_code)
@@ -140,28 +155,27 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
       })),
     ]
   })
-  const causes = new Map<string, Finding[]>()
-  for (const finding of findings) {
-    const same = causes.get(finding.code) ?? []
-    causes.set(finding.code, same)
-    same.push(finding)
-  }
+  const causes = Map.groupBy(findings, ({ code }) => code)
   const rank = (code: string): number =>
     FIRST.includes(code) ? FIRST.indexOf(code) : FIRST.length + LAST.indexOf(code) + 1
-  return [...causes].sort(([a], [b]) => rank(a) - rank(b)).map(([code, same]) => riskOf(code, same))
+  return [...causes].sort(([a], [b]) => rank(a) - rank(b)).map(([code, same]) => riskOf(code, same, rows.length))
 }
 
-function riskOf(code: string, findings: readonly Finding[]): Risk {
-  const topicsOf = (some: readonly Finding[]): string => namesOf([...new Set(some.map(({ topic }) => topic))])
+function riskOf(code: string, findings: readonly Finding[], topicCount: number): Risk {
+  const prefixOf = (some: readonly Finding[]): string => {
+    if (OF_REQUEST.includes(code)) return ''
+    const topics = [...new Set(some.map(({ topic }) => topic))]
+    return `${topics.length === topicCount && topicCount > NAMES_MAX ? 'All topics' : namesOf(topics)}: `
+  }
   const {
     message = '',
     meaning = Object.hasOwn(warningCodes, code) ? warningCodes[code as WarningCode] : 'The node reports a warning.',
   } = findings[0] ?? {}
   const others = new Set(findings.map(finding => finding.message)).size - 1
   return {
-    brief: `${topicsOf(findings)}: ${meaning}`,
+    brief: `${prefixOf(findings)}${meaning}`,
     full: sentences(
-      `${topicsOf(findings.filter(finding => finding.message === message))}: ${message.replace(/\.?$/, '.')}`,
+      `${prefixOf(findings.filter(finding => finding.message === message))}${message.replace(/\.?$/, '.')}`,
       others > 0 && `The details have ${counted(others, 'similar message')}.`,
     ),
   }
@@ -170,13 +184,10 @@ function riskOf(code: string, findings: readonly Finding[]): Risk {
 const namesOf = (names: readonly string[]): string =>
   listed(
     names.map(name => (name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX - 1)}…` : name)),
-    2,
+    NAMES_MAX,
   )
 
 const sentences = (...all: readonly (string | false | undefined)[]): string => all.filter(Boolean).join(' ')
 
 const sum = (values: readonly (number | null | undefined)[]): number =>
   values.reduce<number>((total, value) => total + (value ?? 0), 0)
-
-const counted = (count: number, noun: string): string =>
-  `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`

@@ -45,6 +45,19 @@ export function linkHealthOf(link: LinkData): Health<LinkHealthReason> {
   return { health: reasons[0]?.health, reasons }
 }
 
+/** True if the reason is only a first copy, or the backlog after a restart, and nothing shows that it is stuck. */
+export const isProgress = ({ code }: Pick<HealthReason, 'code'>, catchUp: MirrorData['catch_up']): boolean =>
+  code === 'NOT_CAUGHT_UP' &&
+  catchUp?.state !== 'STALLED' &&
+  catchUp?.state !== 'NOT_SHRINKING' &&
+  !catchUp?.stuck_mirror_count
+
+/** True if a mirror or link is DEGRADED for no other reason. People see that as progress, and not as a fault. */
+export const isCatchingUp = (
+  reasons: readonly Pick<HealthReason, 'code'>[] | undefined,
+  catchUp: MirrorData['catch_up'],
+): boolean => reasons !== undefined && reasons.length > 0 && reasons.every(reason => isProgress(reason, catchUp))
+
 /** The health that the worst reason of one partition implies. Undefined if no reason affects it. */
 export const partitionHealth = (mirror: MirrorData, partition: number): string | undefined =>
   mirrorHealthOf(mirror).reasons.find(({ partitions }) => partitions.length === 0 || partitions.includes(partition))

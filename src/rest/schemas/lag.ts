@@ -14,6 +14,8 @@ export const CatchUp = Type.Object({
   remaining_ms: nullable(Type.Integer()),
   /** Present only while `mirror.max.bytes.per.second` or a client quota of the source holds the backlog up. */
   limited_by: Type.Optional(Type.Enum(['LINK_RATE_LIMIT', 'SOURCE_QUOTA'])),
+  /** Present only for a link that is CATCHING_UP or ESTIMATING, while some of its mirrors are NOT_SHRINKING. */
+  stuck_mirror_count: Type.Optional(Type.Integer()),
 })
 export type CatchUp = Static<typeof CatchUp>
 

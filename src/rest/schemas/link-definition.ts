@@ -26,6 +26,8 @@ export const CheckedDefinitionData = Type.Object({
   mirror_errors: Type.Array(nullable(Type.String())),
   /** In client mode: whether each new mirror can be exact, and what it costs. */
   mirror_previews: Type.Optional(Type.Array(Type.String())),
+  /** The warning code of each of `mirror_previews`. Absent if an earlier release responds. */
+  mirror_preview_codes: Type.Optional(Type.Array(Type.String())),
   /** Those of `deleted_topics` that the link would auto-create again with these properties. */
   recreated_topics: Type.Optional(Type.Array(Type.String())),
   /** Topics of this cluster that keep auto-creation from mirroring a selected topic. Null if the source was not listed. */

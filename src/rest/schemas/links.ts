@@ -17,6 +17,9 @@ export const CreateLinkBody = Type.Object(
     destination_cluster_id: Type.Optional(nullable(Type.String())),
     remote_cluster_id: Type.Optional(nullable(Type.String())),
     cluster_link_id: Type.Optional(nullable(Type.String())),
+    connection_from: Type.Optional(
+      nullable(Type.String({ description: 'A link whose addresses, security settings and secrets are copied.' })),
+    ),
     configs: Type.Optional(ConfigEntries),
   },
   { additionalProperties: false },

@@ -5,6 +5,7 @@ import { type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { mirrorHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
+import { ExportedRange, RecopyData } from './recopy.ts'
 import { FailoverRecoveryData, SplitTransactionsData } from './recovery.ts'
 import { type MirrorStatus, openState } from './states.ts'
 import { warningFields } from './warnings.ts'
@@ -31,6 +32,9 @@ export const AlterMirrorsBody = Type.Object(
     mirror_topic_names: Type.Optional(nullable(Type.Array(Type.String()))),
     mirror_topic_name_pattern: Type.Optional(nullable(Type.String())),
     ...actionFields,
+    exported: Type.Optional(
+      nullable(Type.Array(ExportedRange, { description: 'with recopy, the ranges that the caller has saved durably' })),
+    ),
   },
   { additionalProperties: false },
 )
@@ -115,6 +119,8 @@ export const MirrorData = item('KafkaMirrorData', {
       checked_time_ms: Type.Integer(),
       /** Present if the link forwards: producers have retried the records that were in flight at a failover. */
       may_be_retried: Type.Optional(Type.Boolean()),
+      /** Present if the source has stopped a mirror of this topic too, so that it may be the primary. */
+      both_stopped: Type.Optional(Type.Boolean()),
       /** The end offset is exclusive. */
       partitions: Type.Array(
         Type.Object({ partition: Type.Integer(), start_offset: Type.Integer(), end_offset: Type.Integer() }),
@@ -178,6 +184,8 @@ export const AlterMirrorsData = Type.Object({
       messages_truncated: Type.Integer(),
     }),
   ),
+  /** Only in a restore that replaces the topic by a new mirror. */
+  recopy: Type.Optional(RecopyData),
   partitions: Type.Array(
     Type.Object({
       partition: Type.Integer(),

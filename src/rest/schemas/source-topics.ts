@@ -14,6 +14,8 @@ export const SourceTopicData = item('KafkaSourceTopicData', {
   /** A code; null = a mirror that follows its source. */
   reason: nullable(Type.String()),
   message: nullable(Type.String()),
+  /** Present if the link has mirrored the topic, in either direction, and now neither copy follows the other. */
+  mirroring_ended: Type.Optional(Type.Boolean()),
 })
 
 export type SourceTopicData = Static<typeof SourceTopicData>

@@ -19,6 +19,8 @@ export const VerifyMirrorsBody = Type.Object(
     from_offset: Type.Optional(nullable(Type.Integer({ minimum: 0 }))),
     /** Compared up to here, exclusive; up to what both ends have now, or where the mirror stopped, if left out. */
     to_offset: Type.Optional(nullable(Type.Integer({ minimum: 0 }))),
+    /** Compares only this many offsets at the end of each partition's range. */
+    last_offsets: Type.Optional(nullable(Type.Integer({ minimum: 1 }))),
     /** Bytes read from the source per second; a default that leaves room for mirroring if left out. */
     max_bytes_per_second: Type.Optional(nullable(Type.Integer({ minimum: 1 }))),
   },

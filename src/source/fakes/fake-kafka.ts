@@ -7,6 +7,8 @@ import { type KafkaServer, listen } from '../../network/server-listener.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts'
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts'
+import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts'
+import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../protocol/messages/10-find-coordinator.ts'
 import { ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts'
 import {
   OffsetForLeaderEpochRequest,
@@ -34,6 +36,8 @@ const API_RANGES: readonly (readonly [number, number, number])[] = [
   [1, 4, 18],
   [2, 1, 11],
   [3, 0, 13],
+  [9, 8, 8],
+  [10, 4, 4],
   [18, 0, 4],
   [23, 2, 4],
   [32, 1, 4],
@@ -50,7 +54,7 @@ export class FakeKafka implements FetchableCluster {
   /** Requests by api name, as they came: `Fetch@1` is a Fetch at broker 1. */
   readonly requests: string[] = []
   /** Apis left out of ApiVersions. */
-  readonly missingApis = new Set<number>([41])
+  readonly missingApis = new Set<number>([9, 10, 41])
   /** Brokers that report Lockstep's default retention for every topic, with their documentation of it. */
   readonly lockstepNodes = new Map<number, string>()
   fetchVersionMax = 18
@@ -62,6 +66,8 @@ export class FakeKafka implements FetchableCluster {
   throttleEmptyMs = 0
   /** The delay of every response. */
   latencyMs = 0
+  /** How long an OffsetFetch with `require_stable` waits for replication. */
+  stableReadMs = 0
   #appended: (() => void)[] = []
 
   constructor(clock: Clock) {
@@ -136,6 +142,10 @@ export class FakeKafka implements FetchableCluster {
           return this.#log('DescribeCluster', brokerId, this.#cluster(apiVersion))
         case 2:
           return this.#log('ListOffsets', brokerId, this.#offsets(request, brokerId))
+        case 9:
+          return await this.#groupOffsets(request, brokerId, client.signal)
+        case 10:
+          return this.#log('FindCoordinator', brokerId, this.#coordinators(request, brokerId))
         case 23:
           return this.#log('OffsetForLeaderEpoch', brokerId, this.#epochEnds(request, brokerId))
         case 48:
@@ -152,6 +162,28 @@ export class FakeKafka implements FetchableCluster {
   #log(api: string, brokerId: number, response: Buffer): Buffer[] {
     this.requests.push(`${api}@${brokerId}`)
     return [response]
+  }
+
+  #coordinators({ apiVersion, body }: IncomingRequest, nodeId: number): Buffer {
+    const { coordinatorKeys } = FindCoordinatorRequest.decode(body, apiVersion)
+    const coordinators = coordinatorKeys.map(key => ({
+      key,
+      nodeId,
+      host: '',
+      port: 0,
+      errorCode: 0,
+      errorMessage: null,
+    }))
+    return FindCoordinatorResponse.encode({ throttleTimeMs: 0, coordinators }, apiVersion)
+  }
+
+  /** No group has offsets. */
+  async #groupOffsets({ apiVersion, body }: IncomingRequest, brokerId: number, signal: AbortSignal): Promise<Buffer[]> {
+    const { groups, requireStable } = OffsetFetchRequest.decode(body, apiVersion)
+    this.requests.push(`OffsetFetch@${brokerId}`)
+    if (requireStable) await sleep(this.clock, this.stableReadMs, signal)
+    const empty = groups.map(({ groupId }) => ({ groupId, topics: [], errorCode: 0 }))
+    return [OffsetFetchResponse.encode({ throttleTimeMs: 0, groups: empty }, apiVersion)]
   }
 
   #apiVersions(version: number): Buffer {

@@ -240,7 +240,7 @@ export class Backfill {
       const { response, version, release } = await connection.send(
         FetchApi,
         { replicaState: {}, ...limits, isolationLevel, topics, forgottenTopicsData: [] },
-        { version: fetchVersionFor(connection, [route.topicId]), timeoutMs: timeoutMs + waitMaxMs, signal },
+        { version: fetchVersionFor(connection, { needsNames: false }), timeoutMs: timeoutMs + waitMaxMs, signal },
       )
       throttle.heldBack(response.throttleTimeMs, brokerId)
       if (response.throttleTimeMs > 0) this.#suspend('the source throttles the link')
@@ -249,7 +249,7 @@ export class Backfill {
       if (part?.errorCode !== ErrorCode.NONE || !part.records?.length) return undefined
       const receivedMs = clock.monotonicMs()
       received(part.records.length, receivedMs)
-      return { batches: batchesOf(part, requested, { brokerId, sentMs, receivedMs }, isolation), release }
+      return { batches: batchesOf(part, requested, { brokerId, sentMs, receivedMs }, { isolation }), release }
     } catch (error) {
       connection.close()
       if (!signal.aborted && !isRetriable(error)) this.#suspend(messageOf(error))

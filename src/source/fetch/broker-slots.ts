@@ -1,22 +1,26 @@
 /** The fetch slots of one source broker, and the assignment of partitions to them. */
 import { FetchSlot, type SlotContext } from './fetch-slot.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
+import { type Round, SlotDemand } from './slot-demand.ts'
 
 /** With `connectionsPerBroker` 1 (automatic) a broker gets a slot per partition, up to this many. */
 const AUTOMATIC_SLOTS_MAX = 4
 
-/** Partitions stay in their slot while the slots are about evenly used. */
+/** Partitions stay in their slot while the slots are about evenly used, unless they are to share the first one. */
 export class BrokerSlots {
   readonly brokerId: number
   readonly #context: SlotContext
   readonly #slots: FetchSlot[] = []
   readonly #slotsMax: number
+  /** Undefined if the number of connections is set. */
+  readonly #demand: SlotDemand | undefined
 
   constructor(brokerId: number, context: SlotContext) {
     this.brokerId = brokerId
     this.#context = context
     const { connectionsPerBroker } = context.settings.fetch
     this.#slotsMax = connectionsPerBroker > 1 ? connectionsPerBroker : AUTOMATIC_SLOTS_MAX
+    this.#demand = connectionsPerBroker > 1 ? undefined : new SlotDemand()
   }
 
   get isEmpty(): boolean {
@@ -27,11 +31,17 @@ export class BrokerSlots {
     return this.#slots.some(slot => slot.members.has(partition) && slot.isBusy)
   }
 
+  reroute(): void {
+    for (const slot of [...this.#slots]) slot.reroute()
+  }
+
   /** Puts the partition into the next fetch of a slot. */
   enqueue(partition: PartitionFetch): void {
     const current = this.#slots.find(slot => slot.members.has(partition))
-    const best = this.#leastUsed(current)
-    if (current && current !== best) current.remove(partition)
+    // Without epochs, a move would compare the partition's last batch with the source.
+    const shared = this.#demand?.isShared && (partition.comparesBatches ? current : this.#slots[0])
+    const best = shared || this.#leastUsed(current)
+    if (current && current !== best) void this.remove(partition)
     best.enqueue(partition)
   }
 
@@ -51,11 +61,17 @@ export class BrokerSlots {
     await Promise.all(slots.map(slot => slot.ended))
   }
 
+  readonly #onRound = (round: Round): number => {
+    this.#demand?.record(round, () => this.#slots.reduce((sum, slot) => sum + slot.members.size, 0))
+    return this.#demand?.paceMs(round) ?? 0
+  }
+
   #leastUsed(current: FetchSlot | undefined): FetchSlot {
     const used = (slot: FetchSlot) => slot.members.size - (slot === current ? 1 : 0)
-    const least = this.#slots.toSorted((a, b) => used(a) - used(b))[0]
+    let least = this.#slots[0]
+    for (const slot of this.#slots) if (least && used(slot) < used(least)) least = slot
     if (!least || (used(least) > 0 && this.#slots.length < this.#slotsMax)) {
-      const slot = new FetchSlot(this.brokerId, this.#context)
+      const slot = new FetchSlot(this.brokerId, this.#context, this.#onRound)
       this.#slots.push(slot)
       return slot
     }

@@ -14,9 +14,7 @@ export interface RequestedPartition {
 }
 
 export interface FetchLimits {
-  readonly isolation?: IsolationLevel | undefined
   readonly waitMs: number
-  readonly minBytes: number
   readonly responseBytesMax: number
   readonly partitionBytesMax: number
 }
@@ -45,12 +43,16 @@ export class ResponseIndex {
 
 const EMPTY = Buffer.alloc(0)
 
+interface BatchesOptions extends Pick<FetchedBatches, 'release' | 'unchangedAtMs'> {
+  readonly isolation?: IsolationLevel | undefined
+}
+
 /** Converts a partition's response for its sink. Throws RangeError on an offset beyond 2^53. */
 export function batchesOf(
   response: PartitionResponse,
   requested: Omit<RequestedPartition, 'partition'>,
   { brokerId, sentMs, receivedMs }: { readonly brokerId: number } & Pick<FetchedBatches, 'sentMs' | 'receivedMs'>,
-  isolation: IsolationLevel | undefined,
+  { isolation, release, unchangedAtMs }: BatchesOptions,
 ): FetchedBatches {
   const records = response.records ?? EMPTY
   return {
@@ -64,7 +66,9 @@ export function batchesOf(
     leaderEpoch: requested.route.leaderEpoch,
     replica: brokerId,
     isFromLeader: brokerId === requested.route.leader,
+    unchangedAtMs,
     sentMs,
     receivedMs,
+    release,
   }
 }

@@ -1,5 +1,4 @@
 /** Chooses the version of a Fetch request; the fetch slots call it. */
-import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import { SourceError } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { FetchApi } from '../../protocol/messages/01-fetch.ts'
@@ -7,12 +6,12 @@ import { FetchApi } from '../../protocol/messages/01-fetch.ts'
 /** Last version that names topics; from 13 on they are identified (KIP-516). */
 const NAMED_MAX = 12
 
-/** The newest version that both sides have; one that names topics if any of them has no id. Throws SourceError. */
+/** The newest version that both sides have; one that names topics if that is needed. Throws SourceError. */
 export function fetchVersionFor(
   connection: Pick<BrokerConnection, 'versionFor' | 'host' | 'port'>,
-  topicIds: readonly Uuid[],
+  { needsNames }: { readonly needsNames: boolean },
 ): number {
-  const max = topicIds.includes(ZERO_UUID) ? NAMED_MAX : Number.POSITIVE_INFINITY
+  const max = needsNames ? NAMED_MAX : Number.POSITIVE_INFINITY
   const version = connection.versionFor(FetchApi.key, { min: 4, max })
   if (version !== undefined) return version
   const where = `${connection.host}:${connection.port}`

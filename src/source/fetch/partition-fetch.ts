@@ -58,12 +58,16 @@ export class PartitionFetch {
   awaitsResponse = false
   /** When the current call to the sink began. */
   deliveringSinceMs = 0
+  /** When its slot last received records for it. */
+  servedAtMs = 0
   readonly #clock: Clock
   readonly #quickBackoff: Backoff
   readonly #slowBackoff: Backoff
   #phase: FetchPhase = 'waiting'
   readonly #stopping = new AbortController()
-  #call: Promise<void> = Promise.resolve()
+  #calls = 0
+  /** Set if `stop` waits for a call. */
+  #idle: PromiseWithResolvers<void> | undefined
 
   constructor(
     target: { topic: string; partition: number; sink: FetchSink },
@@ -133,17 +137,24 @@ export class PartitionFetch {
     if (this.isStopped) return undefined
     this.enter('delivering')
     this.deliveringSinceMs = this.#clock.monotonicMs()
-    const outcome = (async () => await work())().catch((failed: unknown) => ({ failed }))
-    this.#call = outcome.then(() => {})
-    const decision = await outcome
-    return this.isStopped ? undefined : decision
+    this.#calls++
+    let outcome: SinkOutcome
+    try {
+      outcome = await work()
+    } catch (failed) {
+      outcome = { failed }
+    }
+    if (--this.#calls === 0) this.#idle?.resolve()
+    return this.isStopped ? undefined : outcome
   }
 
   /** Resolves when the sink is not being called and never will be again. */
   async stop(): Promise<void> {
     this.#phase = 'stopped'
     this.#stopping.abort(new Error(`the fetch of ${this.name} was stopped`))
-    await this.#call
+    if (this.#calls === 0) return
+    this.#idle ??= Promise.withResolvers()
+    await this.#idle.promise
   }
 }
 

@@ -5,18 +5,19 @@ import type { Clock } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { FetchedBatches, IsolationLevel } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
-import { batchesOf, type PartitionResponse, type RequestedPartition } from './fetch-exchange.ts'
+import { batchesOf, type PartitionResponse } from './fetch-exchange.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import type { PartitionOutcomes } from './partition-outcomes.ts'
 import { backlogOf, DISTANT_MS } from './read-ahead.ts'
-import type { SessionResponses } from './slot-session.ts'
+import type { PolledPartition, SessionResponses } from './slot-session.ts'
 
 export interface ReceivedFetch {
   readonly brokerId: number
-  readonly requested: readonly RequestedPartition[]
   readonly responses: SessionResponses
-  /** A throttled response may omit all partitions. */
-  readonly isThrottled: boolean
+  /** Takes a partition out of its slot's fetches, before it goes to its sink or meets an error. */
+  readonly take: (partition: PartitionFetch) => void
+  /** When the slot sent its previous request that the source served without a throttle. */
+  readonly previousSentMs: number
   readonly sentMs: number
   readonly receivedMs: number
   /** Releases the response's memory. Called when no sink holds any of it. */
@@ -32,10 +33,10 @@ export interface ResponseDeliveryOptions {
   readonly isolation: IsolationLevel | undefined
 }
 
-/** An idle partition's sink is called at least this often, plus the time of its slot's idle polls. */
-const SILENCE_MS_MAX = 1000
+/** A response without a change is delivered if the last one is this old. */
+export const SILENCE_MS_MAX = 1000
 
-/** Does not wait for the sinks. */
+/** Does not wait for the sinks. A partition with nothing to report stays in its slot's fetches. */
 export class ResponseDelivery {
   readonly #options: ResponseDeliveryOptions
 
@@ -46,61 +47,60 @@ export class ResponseDelivery {
   /** Returns the number of record bytes in the response. */
   deliver(response: ReceivedFetch): number {
     let recordBytes = 0
-    const held: Promise<void>[] = []
-    for (const requested of response.requested) {
-      if (requested.partition.phase !== 'fetching') continue
-      const part = response.responses.find(requested)
-      recordBytes += part?.records?.length ?? 0
-      const settled = this.#deliverPart(requested, part, response)
-      if (settled) held.push(settled)
+    let holders = 1
+    const letGo = (): void => {
+      if (--holders === 0) response.release()
     }
-    if (held.length === 0) response.release()
-    else void Promise.all(held).then(response.release)
+    for (const [requested, part] of response.responses) {
+      const { partition } = requested
+      if (partition.phase !== 'fetching') continue
+      recordBytes += part?.records?.length ?? 0
+      let isHeld = true
+      const release = (): void => {
+        if (isHeld) letGo()
+        isHeld = false
+      }
+      const batches = this.#batchesOf(requested, part, response, release)
+      if (!batches) continue
+      holders++
+      response.take(partition)
+      partition.awaitsResponse = false
+      partition.see(batches)
+      if (batches.records.length > 0) partition.servedAtMs = response.receivedMs
+      if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
+      void this.#options.outcomes.deliver(partition, () => partition.sink.onBatches(batches)).then(release)
+    }
+    letGo()
     return recordBytes
   }
 
-  /** The promise resolves when the sink has released the bytes. */
-  #deliverPart(
-    requested: RequestedPartition,
+  /** Undefined if the sink need not be called with batches. */
+  #batchesOf(
+    requested: PolledPartition,
     part: PartitionResponse | undefined,
     response: ReceivedFetch,
-  ): Promise<void> | undefined {
-    const { outcomes } = this.#options
+    release: () => void,
+  ): FetchedBatches | undefined {
+    const { outcomes, isolation } = this.#options
     const { partition, fetchOffset } = requested
     const { brokerId } = response
-    if (!part && response.isThrottled) outcomes.proceed(partition)
-    else if (!part) outcomes.leftOut(partition, `Fetch of broker ${brokerId}`)
-    else if (part.errorCode !== ErrorCode.NONE) outcomes.errorCode(partition, part.errorCode, { fetchOffset, brokerId })
-    else if (this.#isRedirect(part, brokerId)) this.#redirect(partition, part.preferredReadReplica, brokerId)
-    else return this.#deliverBatches(requested, part, response)
-    return undefined
-  }
-
-  #deliverBatches(
-    requested: RequestedPartition,
-    part: PartitionResponse,
-    response: ReceivedFetch,
-  ): Promise<void> | undefined {
-    const { outcomes } = this.#options
-    const { partition } = requested
-    let batches: FetchedBatches
+    if (part?.errorCode !== ErrorCode.NONE || this.#isRedirect(part, brokerId)) {
+      response.take(partition)
+      if (!part) outcomes.leftOut(partition, `Fetch of broker ${brokerId}`)
+      else if (part.errorCode === ErrorCode.NONE) this.#redirect(partition, part.preferredReadReplica, brokerId)
+      else outcomes.errorCode(partition, part.errorCode, { fetchOffset, brokerId })
+      return undefined
+    }
     try {
-      batches = batchesOf(part, requested, response, this.#options.isolation)
+      const unchangedAtMs = requested.sinceMs <= response.previousSentMs ? response.previousSentMs : undefined
+      const batches = batchesOf(part, requested, response, { isolation, release, unchangedAtMs })
+      partition.recovered()
+      return batches.records.length > 0 || partition.awaitsResponse || isNews(partition, batches) ? batches : undefined
     } catch (error) {
+      response.take(partition)
       outcomes.report(partition, { kind: 'corrupt', message: `${partition.name}: ${messageOf(error)}` })
       return undefined
     }
-    partition.recovered()
-    if (batches.records.length === 0 && !partition.awaitsResponse && !isNews(partition, batches)) {
-      outcomes.proceed(partition)
-      return undefined
-    }
-    partition.awaitsResponse = false
-    partition.see(batches)
-    if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
-    return new Promise<void>((release, reject) => {
-      outcomes.deliver(partition, () => partition.sink.onBatches({ ...batches, release })).then(release, reject)
-    })
   }
 
   #isRedirect(part: PartitionResponse, brokerId: number): boolean {

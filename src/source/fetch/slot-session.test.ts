@@ -58,6 +58,22 @@ test('an active partition does not make the others be named', async t => {
   assert.ok(kafka.sessions.named - named < 50 * 4, `${kafka.sessions.named - named} partitions named in 50 rounds`)
 })
 
+test('a round visits only the partitions that have data', async t => {
+  const { kafka, source, until, clock } = await start(t)
+  kafka.addTopic('orders', Array(500).fill(1))
+  const sinks = Array.from({ length: 500 }, () => new FakeSink())
+  for (const [partition, sink] of sinks.entries()) source.fetcher.start('orders', partition, sink)
+  await until(() => sinks.every(sink => sink.calls > 0))
+  const untilMs = clock.monotonicMs() + 4000
+  const visits = sinks.slice(1).map(sink => t.mock.method(sink, 'position').mock)
+  for (let end = 1; clock.monotonicMs() < untilMs && end <= 50; end++) {
+    kafka.append('orders', 0, 1)
+    await until(() => sinks[0]?.offset === end)
+  }
+  assert.equal(sinks[0]?.offset, 50)
+  assert.ok(visits.every(mock => mock.callCount() <= 1))
+})
+
 for (const [what, lose] of [
   ['is evicted', ({ kafka }) => kafka.sessions.forget()],
   ['was used by somebody else', ({ kafka }) => kafka.sessions.skipEpochs()],
@@ -168,4 +184,49 @@ test('a large idle slot rarely visits its sinks, but delays neither records nor 
   kafka.append('orders', 7, 2)
   await pass(1000)
   assert.equal(sinks[7]?.offset, 2)
+})
+
+test('without a session, a partition that keeps growing takes turns with the backlogs', async t => {
+  const { kafka, source, until } = await start(t)
+  kafka.sessions.enabled = false
+  kafka.addTopic('orders', Array(PARTITIONS).fill(1))
+  const sinks = Array.from({ length: PARTITIONS }, () => new FakeSink())
+  const growing = sinks[0] ?? assert.fail()
+  // A response has room for the records of one partition, which is the first in the request that has any.
+  let [request, isFull] = [-1, false]
+  kafka.onFetch = ({ partition, fetchOffset }) => {
+    if (request !== kafka.requests.length) [request, isFull] = [kafka.requests.length, false]
+    if (partition === 0) kafka.append('orders', 0, 1)
+    const hadRoom = !isFull
+    isFull ||= partition === 0 || fetchOffset < 1000
+    return hadRoom ? undefined : { empty: true }
+  }
+  for (const [partition, sink] of sinks.entries()) {
+    if (sink !== growing) kafka.append('orders', partition, 1000)
+    source.fetcher.start('orders', partition, sink)
+  }
+  await until(() => sinks.slice(1).every(sink => sink.offset >= 100))
+  const turns = growing.batches.filter(({ records }) => records.length > 0).length
+  assert.ok(turns >= 9, `${turns} turns while each backlog had 10`)
+})
+
+test('records tell until when their partition was quiet, and claim nothing about the time of a busy sink', async t => {
+  const bench = await start(t)
+  const { kafka, until, pass, clock } = bench
+  const [sink = assert.fail()] = await atTheTail(bench)
+  const calls = sink.calls
+  await until(() => sink.calls > calls)
+  await pass(700)
+  const busy = Promise.withResolvers<void>()
+  sink.hold = busy.promise
+  const [calledMs, appendedMs] = [Number(sink.batches.at(-1)?.receivedMs), clock.monotonicMs()]
+  kafka.append('orders', 0, 1)
+  await until(() => sink.offset === 4)
+  const unchangedAtMs = Number(sink.batches.at(-1)?.unchangedAtMs)
+  assert.ok(unchangedAtMs >= calledMs && unchangedAtMs <= appendedMs, `${calledMs}, ${unchangedAtMs}, ${appendedMs}`)
+  kafka.append('orders', 0, 1)
+  await pass(700)
+  busy.resolve()
+  await until(() => sink.offset === 5)
+  assert.equal(sink.batches.at(-1)?.unchangedAtMs, undefined)
 })

@@ -1,13 +1,16 @@
 /**
- * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed.
+ * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed, and
+ * no method visits the others.
  */
 
 import { offsetToWire } from '../../core/offset.ts'
-import type { Uuid } from '../../core/uuid.ts'
+import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import type { SourceConnectionSettings } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import type { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts'
 import type { Input } from '../../protocol/schema/message.ts'
-import { type FetchLimits, type PartitionResponse, type RequestedPartition, ResponseIndex } from './fetch-exchange.ts'
+import type { FetchLimits, PartitionResponse, RequestedPartition } from './fetch-exchange.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
 
 const NO_SESSION = 0
 const INITIAL_EPOCH = 0
@@ -27,70 +30,122 @@ interface KnownPartition {
   readonly topic: string
   readonly topicId: Uuid
   readonly partition: number
-  readonly leaderEpoch: number
-  readonly fetchOffset: number
+  leaderEpoch: number
+  fetchOffset: number
   /** The limit that was last sent. */
   bytesMax: number
   /** The partition's last response, unless that was an error. */
   lastResponse: PartitionResponse | undefined
+  /** Undefined while the slot does not want the partition's responses. */
+  polled: Polled | undefined
+}
+
+export interface PolledPartition extends RequestedPartition {
+  /** Every request since then has fetched the partition, and no response has had news for its sink. */
+  readonly sinceMs: number
+}
+
+interface Polled extends PolledPartition {
+  known: KnownPartition | undefined
 }
 
 type RequestTopic = Input<typeof FetchRequest>['topics'][number]
 type RequestPartition = RequestTopic['partitions'][number]
 
-export interface SessionResponses {
-  /** The partition's response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
-  find(requested: RequestedPartition): PartitionResponse | undefined
-}
+/** By partition, its response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
+export type SessionResponses = ReadonlyMap<PolledPartition, PartitionResponse | undefined>
 
 /** Allows one request at a time. The caller must call `broken` after a failed one. */
 export class SlotSession {
   #id = NO_SESSION
   #epoch = INITIAL_EPOCH
   #usesTopicIds = false
-  #known = new Map<string, KnownPartition>()
+  /** By topic id or name, and partition. */
+  readonly #known = new Map<string, Map<number, KnownPartition>>()
+  /** In the order in which they were added. */
+  readonly #polled = new Map<PartitionFetch, Polled>()
+  /** Those that are new since the last response that was not throttled. */
+  readonly #unconfirmed = new Set<Polled>()
+  /** The next request removes them from the broker's session, unless they are added again. */
+  readonly #dropped = new Set<KnownPartition>()
+  #withoutTopicId = 0
+
+  get size(): number {
+    return this.#polled.size
+  }
+
+  /** True if a partition's topic has no id, so that requests must name the topics. */
+  get needsNames(): boolean {
+    return this.#withoutTopicId > 0
+  }
+
+  /** Every request fetches the partition at this offset, until it is dropped. */
+  add({ partition, route, fetchOffset }: RequestedPartition, nowMs: number): void {
+    const polled = { partition, route, fetchOffset, sinceMs: nowMs, known: undefined }
+    this.#polled.set(partition, polled)
+    this.#unconfirmed.add(polled)
+    if (route.topicId === ZERO_UUID) this.#withoutTopicId++
+  }
+
+  drop(partition: PartitionFetch): void {
+    const polled = this.#polled.get(partition)
+    if (!polled) return
+    this.#polled.delete(partition)
+    this.#unconfirmed.delete(polled)
+    if (polled.route.topicId === ZERO_UUID) this.#withoutTopicId--
+    if (!polled.known) return
+    polled.known.polled = undefined
+    this.#dropped.add(polled.known)
+  }
+
+  /** Returns the partitions that it has dropped. */
+  dropAll(): PartitionFetch[] {
+    const partitions = [...this.#polled.keys()]
+    for (const partition of partitions) this.drop(partition)
+    return partitions
+  }
+
+  /** The next response that is not throttled counts for every partition. */
+  unconfirmAll(): void {
+    for (const polled of this.#polled.values()) this.#unconfirmed.add(polled)
+  }
 
   /**
-   * Builds a consumer's request (replica id -1). A full request keeps the order, in which the broker fills partitions.
+   * Builds a consumer's request (replica id -1). The broker fills the partitions of a full request in order, so those
+   * that have waited longest for records come first. A partition whose high watermark keeps moving is added again in
+   * every round, and would otherwise stay behind the backlogs.
    */
-  requestFor(
-    requested: readonly RequestedPartition[],
-    limits: FetchLimits,
-    version: number,
-  ): Input<typeof FetchRequest> {
+  requestFor(limits: FetchLimits, settings: SourceConnectionSettings, version: number): Input<typeof FetchRequest> {
     const usesTopicIds = version >= TOPIC_ID_VERSION
     if (usesTopicIds !== this.#usesTopicIds) this.broken()
     this.#usesTopicIds = usesTopicIds
-    const before = this.#known
-    this.#known = new Map(requested.map(one => [this.#keyOf(one), knownOf(one, limits)]))
-    const isFull = this.#epoch <= INITIAL_EPOCH
+    if (this.#epoch <= INITIAL_EPOCH) {
+      this.#known.clear()
+      this.#dropped.clear()
+      this.#unconfirmed.clear()
+      const byWait = [...this.#polled.values()].sort((a, b) => a.partition.servedAtMs - b.partition.servedAtMs)
+      for (const polled of byWait) this.#unconfirmed.add(polled)
+    }
     const named: KnownPartition[] = []
-    for (const [key, known] of this.#known) {
-      const earlier = isFull ? undefined : before.get(key)
-      known.lastResponse = earlier?.lastResponse
-      if (earlier && isSame(earlier, known)) known.bytesMax = earlier.bytesMax
-      else named.push(known)
+    for (const polled of this.#unconfirmed) {
+      const known = this.#knownOf(polled)
+      known.polled = polled
+      polled.known = known
+      this.#dropped.delete(known)
+      if (update(known, polled, limits)) named.push(known)
     }
     return {
       replicaState: {},
       maxWaitMs: limits.waitMs,
-      minBytes: limits.minBytes,
+      minBytes: settings.fetch.minBytes,
       maxBytes: limits.responseBytesMax,
-      isolationLevel: limits.isolation === 'read_committed' ? 1 : 0,
+      isolationLevel: settings.isolation === 'read_committed' ? 1 : 0,
+      rackId: settings.clientRack ?? '',
       sessionId: this.#id,
       sessionEpoch: version >= SESSION_VERSION ? this.#epoch : FINAL_EPOCH,
       topics: byTopic(named),
-      forgottenTopicsData: isFull ? [] : forgotten(before, this.#known),
+      forgottenTopicsData: this.#forgetDropped(),
     }
-  }
-
-  /** If an incremental response reports no change, consumes it and returns the next request for the same partitions. */
-  repeatIfEmpty(request: Input<typeof FetchRequest>, response: FetchResponse): Input<typeof FetchRequest> | undefined {
-    const { errorCode, sessionId, throttleTimeMs, responses } = response
-    const isEmpty = errorCode === ErrorCode.NONE && throttleTimeMs === 0 && responses.length === 0
-    if (!isEmpty || this.#epoch <= INITIAL_EPOCH || sessionId !== this.#id) return undefined
-    this.#epoch = nextEpoch(this.#epoch)
-    return { ...request, sessionEpoch: this.#epoch, topics: [], forgottenTopicsData: [] }
   }
 
   /** True if the broker has lost the session. The next request then starts a new one. */
@@ -101,54 +156,99 @@ export class SlotSession {
     return true
   }
 
-  /** Consumes a successful response to the last request. */
-  responsesOf(response: FetchResponse, version: number, requested: readonly RequestedPartition[]): SessionResponses {
-    const index = new ResponseIndex(response, version)
-    // A throttled response omits partitions that have changed, too.
-    const omitsUnchanged = this.#epoch > INITIAL_EPOCH && response.throttleTimeMs === 0
+  /**
+   * Consumes a successful response to the last request. The result has the partitions that the broker has reported, the
+   * new ones, and those that were added before `dueMs`.
+   */
+  responsesOf(response: FetchResponse, dueMs: number): SessionResponses {
+    const omitsUnchanged = this.#epoch > INITIAL_EPOCH
     this.#id = response.sessionId
     this.#epoch = this.#id === NO_SESSION ? INITIAL_EPOCH : nextEpoch(this.#epoch)
-    // Cache every partition now, even one that the slot no longer wants, because the broker reports a change only once.
-    const parts = new Map(requested.map(one => [one, this.#partOf(one, index.find(one), omitsUnchanged)]))
-    return { find: one => parts.get(one) }
+    const parts = new Map<Polled, PartitionResponse | undefined>()
+    for (const topic of response.responses) {
+      const ofTopic = this.#known.get(this.#keyOf(topic))
+      for (const part of topic.partitions) {
+        const known = ofTopic?.get(part.partitionIndex)
+        // Keep it even if the slot no longer wants it, because the broker reports a change only once.
+        if (known) known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part) : undefined
+        if (known?.polled) parts.set(known.polled, part)
+      }
+    }
+    // A throttled response omits partitions that have changed, too.
+    if (response.throttleTimeMs > 0) return parts
+    for (const polled of this.#polled.values()) {
+      if (polled.sinceMs > dueMs) break
+      this.#unconfirmed.add(polled)
+    }
+    for (const polled of this.#unconfirmed)
+      if (!parts.has(polled)) parts.set(polled, omitsUnchanged ? polled.known?.lastResponse : undefined)
+    this.#unconfirmed.clear()
+    return parts
   }
 
   /** The broker's session state is unknown, so the next request is a full one, which replaces the session. */
   broken(): void {
     this.#epoch = INITIAL_EPOCH
-    this.#known.clear()
   }
 
-  #partOf(requested: RequestedPartition, part: PartitionResponse | undefined, omitsUnchanged: boolean) {
-    const known = this.#known.get(this.#keyOf(requested))
-    if (!part) return omitsUnchanged ? known?.lastResponse : undefined
-    if (known) known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part) : undefined
-    return part
+  #knownOf({ partition: { topic, partition }, route: { topicId } }: Polled): KnownPartition {
+    const key = this.#keyOf({ topic, topicId })
+    const ofTopic = this.#known.get(key) ?? new Map<number, KnownPartition>()
+    let known = ofTopic.get(partition)
+    if (known) return known
+    known = {
+      topic,
+      topicId,
+      partition,
+      leaderEpoch: -1,
+      fetchOffset: -1,
+      bytesMax: 0,
+      lastResponse: undefined,
+      polled: undefined,
+    }
+    this.#known.set(key, ofTopic.set(partition, known))
+    return known
   }
 
-  #keyOf({ partition, route }: RequestedPartition): string {
-    return `${this.#usesTopicIds ? route.topicId : partition.topic}:${partition.partition}`
+  #forgetDropped(): Input<typeof FetchRequest>['forgottenTopicsData'] {
+    if (this.#dropped.size === 0) return []
+    const dropped = [...this.#dropped]
+    this.#dropped.clear()
+    for (const known of dropped) {
+      const ofTopic = this.#known.get(this.#keyOf(known))
+      ofTopic?.delete(known.partition)
+      if (ofTopic?.size === 0) this.#known.delete(this.#keyOf(known))
+    }
+    return byTopic(dropped).map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => partition),
+    }))
+  }
+
+  #keyOf({ topic, topicId }: { readonly topic: string; readonly topicId: Uuid }): string {
+    return this.#usesTopicIds ? topicId : topic
   }
 }
 
 const nextEpoch = (epoch: number): number => (epoch === EPOCH_MAX ? 1 : epoch + 1)
 
-const knownOf = ({ partition, route, fetchOffset }: RequestedPartition, limits: FetchLimits): KnownPartition => ({
-  topic: partition.topic,
-  topicId: route.topicId,
-  partition: partition.partition,
-  leaderEpoch: route.leaderEpoch,
-  fetchOffset,
-  bytesMax: limits.partitionBytesMax,
-  lastResponse: undefined,
-})
-
-/** Small changes of the byte limit are not sent, because it varies with the number of partitions in a fetch. */
-const isSame = (before: KnownPartition, now: KnownPartition): boolean =>
-  before.fetchOffset === now.fetchOffset &&
-  before.leaderEpoch === now.leaderEpoch &&
-  now.bytesMax >= before.bytesMax / 2 &&
-  now.bytesMax <= before.bytesMax * 2
+/**
+ * Returns true if the broker must be sent the partition. Small changes of the byte limit are not sent, because it varies
+ * with the number of partitions in a fetch.
+ */
+function update(known: KnownPartition, { route, fetchOffset }: Polled, { partitionBytesMax }: FetchLimits): boolean {
+  const isSame =
+    known.fetchOffset === fetchOffset &&
+    known.leaderEpoch === route.leaderEpoch &&
+    partitionBytesMax >= known.bytesMax / 2 &&
+    partitionBytesMax <= known.bytesMax * 2
+  if (isSame) return false
+  known.fetchOffset = fetchOffset
+  known.leaderEpoch = route.leaderEpoch
+  known.bytesMax = partitionBytesMax
+  return true
+}
 
 /** The response to assume while the broker reports no change. It holds no records. */
 const withoutNews = (part: PartitionResponse): PartitionResponse => ({
@@ -175,13 +275,4 @@ function byTopic(partitions: readonly KnownPartition[]): RequestTopic[] {
     })
   }
   return topics
-}
-
-function forgotten(before: ReadonlyMap<string, KnownPartition>, now: ReadonlyMap<string, KnownPartition>) {
-  const gone = [...before].flatMap(([key, known]) => (now.has(key) ? [] : [known]))
-  return byTopic(gone).map(({ topic, topicId, partitions }) => ({
-    topic,
-    topicId,
-    partitions: partitions.map(({ partition }) => partition),
-  }))
 }

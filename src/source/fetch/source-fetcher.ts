@@ -13,7 +13,7 @@ import { PartitionOutcomes } from './partition-outcomes.ts'
 import { ResponseDelivery } from './response-delivery.ts'
 import { TrailingFetches } from './trailing-fetches.ts'
 
-export interface SourceFetcherOptions extends Omit<SlotContext, 'outcomes' | 'delivery'> {
+export interface SourceFetcherOptions extends Omit<SlotContext, 'outcomes' | 'delivery' | 'isForwarding'> {
   readonly leaders: SourcePartitions
   readonly openDirectory: (listener: DirectoryListener) => TopicDirectory
 }
@@ -21,7 +21,7 @@ export interface SourceFetcherOptions extends Omit<SlotContext, 'outcomes' | 'de
 /** After this many consecutive failures, metadata is accepted even if its leader epochs have decreased. */
 const FAILURES_BEFORE_DISTRUST = 6
 
-/** Level-triggered: every metadata refresh routes the partitions that await it or are ready. */
+/** Level-triggered: every metadata refresh routes the partitions that await it, are ready or are being fetched. */
 export class KafkaSourceFetcher implements SourceFetcher {
   readonly backfill: Backfill
   readonly trailing: TrailingFetches
@@ -56,7 +56,8 @@ export class KafkaSourceFetcher implements SourceFetcher {
     const outcomes = this.#outcomes
     const { metadataMaxAgeMs: redirectMaxAgeMs, isolation } = settings
     const delivery = new ResponseDelivery({ outcomes, pool, clock, redirectMaxAgeMs, isolation })
-    this.#context = { settings, pool, clock, random, logger, outcomes, delivery, acquire, throttle }
+    const isForwarding = () => this.trailing.isForwarding
+    this.#context = { settings, pool, clock, random, logger, outcomes, delivery, acquire, throttle, isForwarding }
     this.backfill = new Backfill(this.#context)
     this.trailing = new TrailingFetches(this.#context, (topic, index) => this.#partitions.get(keyOf(topic, index)))
   }
@@ -141,6 +142,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
     this.#awaitingMetadata.clear()
     for (const partition of waiting) this.#proceed(partition)
     for (const partition of this.#partitions.values()) if (partition.phase === 'ready') this.#proceed(partition)
+    for (const slots of [...this.#brokers.values()]) slots.reroute()
   }
 
   /** No broker returned metadata, so the waiting partitions are reported as unreachable. */

@@ -10,6 +10,7 @@ import type { TopicPartition } from '../../client/partition-requests.ts'
 import { sleep } from '../../core/clock.ts'
 import { offsetToWire } from '../../core/offset.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
+import { ZERO_UUID } from '../../core/uuid.ts'
 import type { FetchedBatches } from '../../link/ports/index.ts'
 import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
@@ -33,6 +34,7 @@ const LATE_ROUND_TRIPS = 4
 /** Each useless fetch, as beside a busy direct producer, doubles the suspension of a partition's fetches. */
 const MISSES_MAX = 8
 const HITS_PER_MISS = 20
+const FORWARDING_MS = 60_000
 
 /** A Produce request that was just written. */
 export interface SentProduce {
@@ -98,14 +100,21 @@ export class TrailingFetches {
   readonly #find: (topic: string, partition: number) => PartitionFetch | undefined
   readonly #trails = new WeakMap<PartitionFetch, Trail>()
   #bytes = 0
+  #sentMs = Number.NEGATIVE_INFINITY
 
   constructor(context: SlotContext, find: (topic: string, partition: number) => PartitionFetch | undefined) {
     this.#context = context
     this.#find = find
   }
 
+  /** True if a Produce request was forwarded in the last minute. */
+  get isForwarding(): boolean {
+    return this.#context.clock.monotonicMs() - this.#sentMs < FORWARDING_MS
+  }
+
   /** Call it in the turn in which the request was written. */
   follow(sent: SentProduce): void {
+    this.#sentMs = this.#context.clock.monotonicMs()
     const planned = sent.batches.flatMap(batch => this.#plan(batch, sent.brokerId) ?? [])
     if (planned.length === 0) return
     const responses = this.#fetch(sent, planned).catch(() => [])
@@ -173,17 +182,17 @@ export class TrailingFetches {
     const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: planned.reduce((sum, { bytes }) => sum + bytes, 0) }
     const isolationLevel = settings.isolation === 'read_committed' ? 1 : 0
     const request = { replicaState: {}, ...limits, isolationLevel, topics, forgottenTopicsData: [] }
-    const topicIds = topics.map(({ topicId }) => topicId)
+    const needsNames = topics.some(({ topicId }) => topicId === ZERO_UUID)
     const sentMs = clock.monotonicMs()
     const { response, version } = await connection.send(FetchApi, request, {
-      version: fetchVersionFor(connection, topicIds),
+      version: fetchVersionFor(connection, { needsNames }),
     })
     throttle.heldBack(response.throttleTimeMs, brokerId)
     const [index, receivedMs] = [new ResponseIndex(response, version), clock.monotonicMs()]
     return planned.map(one => {
       const part = index.find(one)
       if (part?.errorCode !== ErrorCode.NONE || !part.records?.length) return undefined
-      return batchesOf(part, one, { brokerId, sentMs, receivedMs }, settings.isolation)
+      return batchesOf(part, one, { brokerId, sentMs, receivedMs }, settings)
     })
   }
 

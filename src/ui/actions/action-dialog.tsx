@@ -2,7 +2,7 @@
  * One verb on mirrors, from the dry run over the confirmation to the end state of each topic. Opened by the buttons of
  * mirrors.
  */
-import { useSignal } from '@preact/signals'
+import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-actions.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
@@ -25,8 +25,14 @@ export interface ActionDialogProps {
   readonly close: () => void
 }
 
-/** At most one of them can be chosen. */
-const RECOVERY_OPTIONS: readonly MirrorActionOption[] = ['useRecoveryPoint', 'useLatestOffsets']
+/** Where groups resume after a failover. The first choice is the default, and has no option. */
+const RECOVERY_CHOICES: readonly (readonly [MirrorActionOption | undefined, string])[] = [
+  [undefined, 'The recovery point, unless it rewinds them by more than consumer.offset.rewind.max.ms'],
+  ['useRecoveryPoint', 'The recovery point, however old it is'],
+  ['useLatestOffsets', 'Their latest offsets, even if their output is not mirrored'],
+]
+
+const isRecoveryOption = (flag: MirrorActionOption): boolean => RECOVERY_CHOICES.some(([option]) => option === flag)
 
 export function ActionDialog({ link, action, topics, close }: ActionDialogProps) {
   const { flags, dry, done, error, isLoading, act } = useAction(link, action, topics)
@@ -72,9 +78,9 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
       )}
       {(facts?.options ?? [])
         .filter(flag => flag !== 'together' || topics.length > 1)
-        .filter(flag => flag !== 'acceptMissingRecords')
+        .filter(flag => flag !== 'acceptMissingRecords' && flag !== 'recopy')
         .filter(flag => flag !== 'acceptFillers' || clientGuarantee.value !== undefined)
-        .filter(flag => !RECOVERY_OPTIONS.includes(flag) || dry.value?.some(row => row.recovery_point))
+        .filter(flag => !isRecoveryOption(flag))
         .map(flag => (
           <label key={flag} class="check">
             <input
@@ -85,11 +91,33 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
             {capitalized(mirrorActionOptions[flag].summary)}
           </label>
         ))}
+      {action === 'failover' && dry.value?.some(row => row.recovery_point) ? <RecoveryChoice flags={flags} /> : null}
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure error={error.value} />
       {dry.value ? <ImpactOfRows action={action} rows={dry.value} /> : error.value ? null : <Nothing>Loading…</Nothing>}
       {typed !== undefined && canDo ? <TypedName name={typed} isConfirmed={isConfirmed} /> : null}
     </Dialog>
+  )
+}
+
+function RecoveryChoice({ flags }: { readonly flags: Signal<ReadonlySet<MirrorActionOption>> }) {
+  const chosen = [...flags.value].find(isRecoveryOption)
+  const others = [...flags.value].filter(flag => !isRecoveryOption(flag))
+  return (
+    <fieldset class="choices">
+      <legend>Consumer groups resume from</legend>
+      {RECOVERY_CHOICES.map(([option, text]) => (
+        <label key={text} class="check">
+          <input
+            type="radio"
+            name="recovery"
+            checked={option === chosen}
+            onChange={() => (flags.value = new Set(option ? [...others, option] : others))}
+          />
+          {text}
+        </label>
+      ))}
+    </fieldset>
   )
 }
 
@@ -131,8 +159,7 @@ function useAction(link: string, action: string, topics: readonly string[]) {
 }
 
 function toggled(flags: ReadonlySet<MirrorActionOption>, flag: MirrorActionOption): ReadonlySet<MirrorActionOption> {
-  const others = RECOVERY_OPTIONS.includes(flag) ? RECOVERY_OPTIONS.filter(option => option !== flag) : []
-  const changed = new Set([...flags].filter(option => !others.includes(option)))
+  const changed = new Set(flags)
   if (!changed.delete(flag)) changed.add(flag)
   return changed
 }

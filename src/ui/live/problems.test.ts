@@ -82,3 +82,14 @@ test('links share a cluster by its id, or by address until they have connected',
     ],
   )
 })
+
+test('a first copy is a problem only if it is stuck', () => {
+  const copying = (state: 'CATCHING_UP' | 'STALLED') =>
+    link({
+      health_reasons: [reason('NOT_CAUGHT_UP', 'DEGRADED', ['a'])],
+      catch_up: { state, lag: 5, peak_lag: 10, percent: 50, remaining_ms: null },
+    })
+  const shown = (of: ReturnType<typeof link>) => [problemsOf([of], []).length, linkStatus(of).text]
+  deepEqual(shown(copying('CATCHING_UP')), [0, 'active, catching up'])
+  deepEqual(shown(copying('STALLED')), [1, 'active, degraded'])
+})

@@ -8,7 +8,7 @@ import type { NodeData } from '../../rest/schemas/clusters.ts'
 import type { CutoverSummaryData } from '../../rest/schemas/cutover-status.ts'
 import { hasEnded } from '../../rest/schemas/cutover-text.ts'
 import type { LinkHealthReason } from '../../rest/schemas/health.ts'
-import { linkHealthOf } from '../../rest/schemas/health-text.ts'
+import { isCatchingUp, isProgress, linkHealthOf } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { counted, statusWords } from '../text/numbers.ts'
@@ -50,6 +50,8 @@ export function linkStatus(link: LinkData): { readonly value: string; readonly t
   const { link_state: state } = link
   const [worst] = linkHealthOf(link).reasons
   if (!worst || (state !== 'ACTIVE' && state !== 'PAUSED')) return { value: state, text: statusWords(state) }
+  if (isCatchingUp(link.health_reasons, link.catch_up))
+    return { value: 'CATCHING_UP', text: `${statusWords(state)}, catching up` }
   if (worst.code === 'CUTOVER_IN_PROGRESS')
     return {
       value: 'WARNING',
@@ -65,7 +67,7 @@ export function linkStatus(link: LinkData): { readonly value: string; readonly t
 
 function linkProblems(link: LinkData): Problem[] {
   const { link_name: name } = link
-  const { reasons } = linkHealthOf(link)
+  const reasons = linkHealthOf(link).reasons.filter(reason => !isProgress(reason, link.catch_up))
   const errors = (link.tasks ?? [])
     .flatMap(task => task.errors)
     .filter(({ error_code }) => error_code !== 'SUPPRESSED_ERRORS')

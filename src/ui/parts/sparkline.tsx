@@ -1,28 +1,50 @@
-/** A small line without axes: how a figure went lately. What it says is in words beside it. */
+/** A small chart of a link's recent samples. Its axes show the largest value and the time span. */
+import type { LagSample } from '../../rest/schemas/lag.ts'
+import { durationText } from '../text/numbers.ts'
 
 interface SparklineProps {
-  /** Oldest first; null = not known then. */
-  readonly values: readonly (number | null)[]
+  /** Oldest first. */
+  readonly samples: readonly LagSample[]
+  /** Null if the value was unknown. */
+  readonly pick: (sample: LagSample) => number | null
+  readonly format: (value: number) => string
   readonly tone?: 'accent' | 'good'
 }
 
 const WIDTH = 120
-const HEIGHT = 32
+const HEIGHT = 40
 
-export function Sparkline({ values, tone = 'accent' }: SparklineProps) {
-  const max = Math.max(1, ...values.map(value => value ?? 0))
-  const at = (index: number) => (values.length < 2 ? 0 : (index / (values.length - 1)) * WIDTH)
-  const height = (value: number) => HEIGHT - 2 - (value / max) * (HEIGHT - 4)
+/** An entry of a description list. */
+export function Sparkline({ samples, pick, format, tone = 'accent' }: SparklineProps) {
+  const startMs = samples[0]?.time_ms ?? 0
+  const spanMs = (samples.at(-1)?.time_ms ?? 0) - startMs
+  const max = Math.max(0, ...samples.map(sample => pick(sample) ?? 0))
   let line = ''
   let isOpen = false
-  for (const [index, value] of values.entries()) {
-    if (value !== null) line += `${isOpen ? 'L' : 'M'}${at(index).toFixed(1)} ${height(value).toFixed(1)}`
+  for (const sample of samples) {
+    const value = pick(sample)
+    const x = ((sample.time_ms - startMs) / spanMs) * WIDTH
+    const y = HEIGHT - ((value ?? 0) / (max || 1)) * HEIGHT
+    if (value !== null) line += `${isOpen ? 'L' : 'M'}${x.toFixed(1)} ${y.toFixed(1)}`
     isOpen = value !== null
   }
-  if (line === '') return null
+  if (line === '' || spanMs <= 0) return null
+  const span = durationText(spanMs)
   return (
-    <svg class={`sparkline ${tone}`} viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
-      <path d={line} />
-    </svg>
+    <dd>
+      <div class={`sparkline ${tone}`} role="img" aria-label={`At most ${format(max)} in the last ${span}`}>
+        <span class="value-axis">
+          <span>{max > 0 ? format(max) : ''}</span>
+          <span>0</span>
+        </span>
+        <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
+          <path d={line} />
+        </svg>
+        <span class="time-axis">
+          <span>−{span}</span>
+          <span>now</span>
+        </span>
+      </div>
+    </dd>
   )
 }

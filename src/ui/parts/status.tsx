@@ -1,5 +1,8 @@
 /** A state as a coloured word, never by its colour alone; used for links, mirrors, partitions, tasks and nodes. */
 
+import type { HealthReason } from '../../rest/schemas/health.ts'
+import { isCatchingUp } from '../../rest/schemas/health-text.ts'
+import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { statusWords } from '../text/numbers.ts'
 
@@ -24,6 +27,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   UNKNOWN: 'calm',
   CANCELLED: 'calm',
   INFO: 'busy',
+  CATCHING_UP: 'busy',
   WAITING: 'busy',
   RUNNING: 'busy',
   STARTING: 'busy',
@@ -63,5 +67,19 @@ export function Status({ value, text, health }: StatusProps) {
     <span class={`status ${toneOfHealth(health)}`}>
       {words}, {healthText(health)}
     </span>
+  )
+}
+
+interface MirrorStatusProps {
+  readonly status: string
+  readonly reasons: readonly HealthReason[]
+  readonly catchUp: MirrorData['catch_up']
+}
+
+export function MirrorStatus({ status, reasons, catchUp }: MirrorStatusProps) {
+  return isCatchingUp(reasons, catchUp) ? (
+    <Status value="CATCHING_UP" text={`${statusWords(status)}, catching up`} />
+  ) : (
+    <Status value={status} health={reasons[0]?.health} />
   )
 }

@@ -17,7 +17,7 @@ export function LinkFailover({ link }: { readonly link: string }) {
   return (
     <section class="stack tight" aria-label="Failover report">
       <Failure error={loaded.error.value} />
-      <div class="card stack tight">
+      <div class="card padded stack tight">
         <p>
           Failed over {counted(report.data.length, 'topic')} by <Moment ms={report.time_ms} />.
         </p>

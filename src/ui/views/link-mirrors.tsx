@@ -5,7 +5,7 @@ import { recordRateText } from '../../rest/schemas/traffic-text.ts'
 import { CreateMirrors } from '../actions/create-mirrors.tsx'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { RestoreTopics } from '../actions/restore-topics.tsx'
-import { clientGuarantee, links } from '../live/cluster-state.ts'
+import { links } from '../live/cluster-state.ts'
 import { type MirrorRow, mirrorRows } from '../live/mirror-rows.ts'
 import { linkHref, mirrorHref, TROUBLED } from '../live/problems.ts'
 import { Button } from '../parts/button.tsx'
@@ -14,7 +14,7 @@ import { type GridColumn, type GridOrder, inOrder } from '../parts/grid-column.t
 import { Moment } from '../parts/moment.tsx'
 import { Nothing } from '../parts/notice.tsx'
 import { countedOf, numberText, statusWords } from '../text/numbers.ts'
-import { MIRROR_COLUMNS } from './mirror-columns.tsx'
+import { MIRROR_COLUMNS, WORST_FIRST } from './mirror-columns.tsx'
 
 const COLUMNS: readonly GridColumn<MirrorRow>[] = [
   ...MIRROR_COLUMNS,
@@ -62,7 +62,7 @@ const isOf = ({ status, healthReasons }: MirrorRow, wanted: string): boolean =>
 
 export function LinkMirrors({ link, status }: { readonly link: string; readonly status: string | undefined }) {
   const text = useSignal('')
-  const order = useSignal<GridOrder>({ column: 'topic', descending: false })
+  const order = useSignal<GridOrder>(WORST_FIRST)
   const selected = useSignal<ReadonlySet<string>>(new Set())
   const isCreating = useSignal(false)
   const isRestoring = useSignal(false)
@@ -93,7 +93,7 @@ export function LinkMirrors({ link, status }: { readonly link: string; readonly 
           {countedOf(shown.length, rows.size, 'mirror')}
         </span>
         <span class="tools-end actions">
-          {isTwoWay ? <RestoreButton onClick={() => (isRestoring.value = true)} /> : null}
+          {isTwoWay ? <Button onClick={() => (isRestoring.value = true)}>Restore topics</Button> : null}
           <Button tone="primary" onClick={() => (isCreating.value = true)}>
             New mirrors
           </Button>
@@ -150,12 +150,5 @@ function StatusChoice({ link, status, rows }: ChoiceProps) {
         </option>
       ))}
     </select>
-  )
-}
-
-function RestoreButton({ onClick }: { readonly onClick: () => void }) {
-  const hint = 'Client mode cannot truncate a topic. Delete the outdated topic, and create a mirror in its place.'
-  return (
-    <Button {...(clientGuarantee.value === undefined ? { onClick } : { disabled: true, hint })}>Restore topics</Button>
   )
 }

@@ -1,12 +1,24 @@
 /** The columns that every table of mirrors has. */
 import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
+import { isCatchingUp } from '../../rest/schemas/health-text.ts'
 import type { MirrorRow } from '../live/mirror-rows.ts'
 import { mirrorHref } from '../live/problems.ts'
-import type { GridColumn } from '../parts/grid-column.ts'
+import type { GridColumn, GridOrder } from '../parts/grid-column.ts'
 import { NameCell } from '../parts/name-cell.tsx'
-import { Status } from '../parts/status.tsx'
+import { MirrorStatus, toneOf } from '../parts/status.tsx'
 import { RATE_LIMITS, timeLagText } from '../text/lag.ts'
 import { durationText, numberText } from '../text/numbers.ts'
+
+/** The order with which a table opens, so that no fault is out of sight. */
+export const WORST_FIRST: GridOrder = { column: 'status', descending: false }
+
+/** 0 is the most urgent. */
+function urgencyOf({ status, healthReasons, catchUp }: MirrorRow): number {
+  const health = healthReasons[0]?.health
+  if (health === 'UNHEALTHY' || toneOf(status) === 'bad') return 0
+  if (health === undefined) return 4
+  return health !== 'DEGRADED' ? 1 : isCatchingUp(healthReasons, catchUp) ? 3 : 2
+}
 
 export const MIRROR_COLUMNS: readonly GridColumn<MirrorRow>[] = [
   {
@@ -28,10 +40,10 @@ export const MIRROR_COLUMNS: readonly GridColumn<MirrorRow>[] = [
     name: 'status',
     head: 'Status',
     width: '180px',
-    sortBy: row => row.status,
+    sortBy: row => `${urgencyOf(row)} ${row.status} ${row.name}`,
     show: row => (
       <span title={detailsOf(row)}>
-        <Status value={row.status} health={row.healthReasons[0]?.health} />
+        <MirrorStatus status={row.status} reasons={row.healthReasons} catchUp={row.catchUp} />
       </span>
     ),
   },

@@ -3,7 +3,7 @@
  * mirror.
  */
 
-import { partitionHealth } from '../../rest/schemas/health-text.ts'
+import { isCatchingUp, partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { type BytesSample, partitionRate } from '../live/partition-rates.ts'
 import { Grid } from '../parts/grid.tsx'
@@ -76,7 +76,7 @@ export function MirrorPartitions({ mirror, samples }: PartitionsProps) {
   const rows = mirror.mirror_lags.map(
     (lag): Row => ({
       ...lag,
-      health: partitionHealth(mirror, lag.partition),
+      health: isCatchingUp(mirror.health_reasons, mirror.catch_up) ? undefined : partitionHealth(mirror, lag.partition),
       rate: partitionRate(samples, lag.partition),
       stop: mirror.stop_points.find(({ partition }) => partition === lag.partition),
     }),

@@ -13,7 +13,7 @@ import { useLoaded } from '../parts/loaded.ts'
 import { NameCell } from '../parts/name-cell.tsx'
 import { Failure, Nothing } from '../parts/notice.tsx'
 import { countedOf, statusWords } from '../text/numbers.ts'
-import { MIRROR_COLUMNS } from './mirror-columns.tsx'
+import { MIRROR_COLUMNS, WORST_FIRST } from './mirror-columns.tsx'
 
 const REFRESH_MS = 4000
 /** Each refresh lists every partition of the cluster. */
@@ -37,7 +37,7 @@ const COLUMNS: readonly GridColumn<MirrorRow>[] = [
 const query = signal('')
 
 export function MirrorSearch() {
-  const order = useSignal<GridOrder>({ column: 'topic', descending: false })
+  const order = useSignal<GridOrder>(WORST_FIRST)
   const count = (links.value ?? []).reduce((sum, link) => sum + link.topic_names.length, 0)
   const everyMs = count > MANY_MIRRORS ? MANY_REFRESH_MS : REFRESH_MS
   const loaded = useLoaded(

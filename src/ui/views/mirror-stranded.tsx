@@ -1,5 +1,5 @@
 /** Warns of records that only the old source of a stopped mirror has. */
-import { RETRIED_RECORDS } from '../../core/mirror-actions.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/mirror-actions.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Notice } from '../parts/notice.tsx'
@@ -13,7 +13,10 @@ export function MirrorStranded({ mirror: { stranded } }: { readonly mirror: Mirr
   return (
     <Notice tone="bad">
       <strong>{counted(records, 'record')} stranded at the source</strong> as of{' '}
-      <Moment ms={stranded.checked_time_ms} />. Move the remaining producers to this cluster, then copy these offsets:
+      <Moment ms={stranded.checked_time_ms} />.{' '}
+      {stranded.both_stopped
+        ? `${CHOOSE_STANDBY}. Only the source has these offsets:`
+        : 'Move the remaining producers to this cluster, then copy these offsets:'}
       {partitions.slice(0, PARTITIONS_SHOWN).map(({ partition, start_offset: start, end_offset: end }) => (
         <div key={partition}>
           Partition {partition}: {start} to {end - 1}

@@ -5,7 +5,7 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
+import { isProgress, lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../rest/schemas/traffic-text.ts'
 import { textOf } from '../actions/action-text.ts'
@@ -22,7 +22,7 @@ import { Chart } from '../parts/chart.tsx'
 import { useLoaded } from '../parts/loaded.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Failure, Nothing, Notice } from '../parts/notice.tsx'
-import { Status, toneOf } from '../parts/status.tsx'
+import { MirrorStatus, toneOf } from '../parts/status.tsx'
 import { toneOfHealth } from '../text/health.ts'
 import { throughputText, timeLagText } from '../text/lag.ts'
 import { byteText, counted, durationText, shortNumber, statusWords } from '../text/numbers.ts'
@@ -101,7 +101,7 @@ export function MirrorView({ link, topic }: { readonly link: string; readonly to
 function Since({ mirror }: { readonly mirror: MirrorData }) {
   return (
     <>
-      <Status value={mirror.mirror_status} health={mirrorHealthOf(mirror).reasons[0]?.health} />
+      <MirrorStatus status={mirror.mirror_status} reasons={mirrorHealthOf(mirror).reasons} catchUp={mirror.catch_up} />
       <span class="muted">
         since <Moment ms={mirror.state_time_ms} />
       </span>
@@ -150,7 +150,7 @@ function Reasons({ mirror }: { readonly mirror: MirrorData }) {
   return (
     <>
       {reasons.map(each => (
-        <Notice key={each.code} tone={toneOfHealth(each.health)}>
+        <Notice key={each.code} tone={isProgress(each, mirror.catch_up) ? 'calm' : toneOfHealth(each.health)}>
           <strong>{each.code === 'MIRROR_FAILED' ? error : each.code}</strong> {reasonText(each)}
         </Notice>
       ))}

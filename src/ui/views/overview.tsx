@@ -1,5 +1,6 @@
 /** Everything at a glance: what is wrong, which clusters are linked, how far behind each link is. The first view. */
 import { useSignal } from '@preact/signals'
+import { isCatchingUp } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { recoveryNotes } from '../../rest/schemas/recovery-text.ts'
 import { CreateLink } from '../actions/create-link.tsx'
@@ -13,7 +14,7 @@ import { Nothing, Notice } from '../parts/notice.tsx'
 import { Sparkline } from '../parts/sparkline.tsx'
 import { Status, toneOf } from '../parts/status.tsx'
 import { throughputText, timeLagText } from '../text/lag.ts'
-import { counted, durationText, numberText, statusWords } from '../text/numbers.ts'
+import { counted, durationText, numberText, rateText, shortNumber, statusWords } from '../text/numbers.ts'
 import { LinkMap } from './link-map.tsx'
 
 export function Overview() {
@@ -38,7 +39,7 @@ function Known({ links: found }: { readonly links: readonly LinkData[] }) {
   const problems = problemsOf(found, nodes.value)
   return (
     <>
-      <Attention problems={problems} hasLinks={found.length > 0} />
+      <Attention problems={problems} links={found} />
       {found.length === 0 ? (
         <div class="card empty">
           <h2>No links yet</h2>
@@ -61,12 +62,19 @@ function Known({ links: found }: { readonly links: readonly LinkData[] }) {
 /** How many are told before somebody asks for all. */
 const PROBLEMS_SHOWN = 6
 
-function Attention({ problems, hasLinks }: { readonly problems: readonly Problem[]; readonly hasLinks: boolean }) {
+function Attention({
+  problems,
+  links: found,
+}: {
+  readonly problems: readonly Problem[]
+  readonly links: readonly LinkData[]
+}) {
   const all = useSignal(false)
+  const isCopying = found.some(link => isCatchingUp(link.health_reasons, link.catch_up))
   if (problems.length === 0)
-    return hasLinks ? (
+    return found.length > 0 ? (
       <p class="all-well">
-        <Status value="ACTIVE" text="Healthy" />
+        {isCopying ? <Status value="CATCHING_UP" text="Catching up" /> : <Status value="ACTIVE" text="Healthy" />}
         <span class="muted">No link, mirror, task or node reports an error.</span>
       </p>
     ) : null
@@ -154,7 +162,7 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
             <strong>{numberText(link.max_lag)}</strong> {link.max_lag === 1 ? 'record' : 'records'}
           </dd>
         )}
-        <Sparkline values={samples.map(({ lag }) => lag)} />
+        <Sparkline samples={samples} pick={({ lag }) => lag} format={shortNumber} />
         {hasTimeLag ? (
           <dd class="note">
             {link.active_lag ? 'Active mirrors: ' : ''}
@@ -167,7 +175,7 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
         <dd class="live-figure">
           <strong>{throughputText(isMirroring ? samples : [])}</strong>
         </dd>
-        <Sparkline values={samples.map(sample => sample.bytes_per_second)} tone="good" />
+        <Sparkline samples={samples} pick={sample => sample.bytes_per_second} format={rateText} tone="good" />
       </div>
       {link.recovery_point ? (
         <div>
@@ -179,7 +187,7 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
               <strong>{durationText(link.recovery_point.age_ms)}</strong>
             </dd>
           )}
-          <Sparkline values={samples.map(sample => sample.recovery_point_age_ms ?? null)} />
+          <Sparkline samples={samples} pick={sample => sample.recovery_point_age_ms ?? null} format={durationText} />
           <dd class="note">{recoveryNotes(link.recovery_point, durationText).join('; ')}</dd>
         </div>
       ) : null}
@@ -201,19 +209,22 @@ export function MirrorCounts({ link }: { readonly link: LinkData }) {
     { status: TROUBLED, count: degraded },
   ].filter(({ count }) => count > 0)
   const total = counts.reduce((sum, { count }) => sum + count, 0)
+  const isCopying = isCatchingUp(link.health_reasons, link.catch_up)
+  const shownAs = (status: string): string => (status === TROUBLED && isCopying ? 'CATCHING_UP' : status)
   if (total === 0) return link.link_mode === 'SOURCE' ? null : <p class="muted">No mirrors yet.</p>
   return (
     <div class="counts">
       <svg class="count-bar" viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">
         {segments(counts, total).map(({ status, x, width }) => (
-          <rect key={status} x={x} width={width} height="6" class={toneOf(status)} />
+          <rect key={status} x={x} width={width} height="6" class={toneOf(shownAs(status))} />
         ))}
       </svg>
       <ul>
         {counts.map(({ status, count }) => (
           <li key={status}>
-            <a href={`${linkHref(link.link_name)}?status=${status}`} class={`count ${toneOf(status)}`}>
-              <strong>{numberText(count)}</strong> {status === TROUBLED ? 'not healthy' : statusWords(status)}
+            <a href={`${linkHref(link.link_name)}?status=${status}`} class={`count ${toneOf(shownAs(status))}`}>
+              <strong>{numberText(count)}</strong>{' '}
+              {shownAs(status) === TROUBLED ? 'not healthy' : statusWords(shownAs(status))}
             </a>
           </li>
         ))}

@@ -15,7 +15,7 @@ import { randomValue } from '../../../src/protocol/fakes/random-value.ts'
 import type { AnyField, Fields, ScalarKind, Struct } from '../../../src/protocol/schema/field.ts'
 import { elementOf, isPresent, structOf } from '../../../src/protocol/schema/message-shape.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
-import { kafkaJars, NEWEST_KAFKA, skipWithoutJava } from '../../support/kafka/jars.ts'
+import { kafkaJars, LAST_KAFKA_3, NEWEST_KAFKA, skipWithoutJava } from '../../support/kafka/jars.ts'
 
 const VALUES_PER_VERSION = 16
 const ITEMS_PER_CALL = 300
@@ -41,7 +41,8 @@ function oracle(): JavaDriver {
 
 test('the committed tables are what the generator makes from the jars', { skip }, async () => {
   const protocol = new URL('../../../src/protocol/', import.meta.url)
-  for (const [path, text] of messageFiles(readDefinitions(await kafkaJars(NEWEST_KAFKA)))) {
+  const definitions = readDefinitions(await kafkaJars(NEWEST_KAFKA))
+  for (const [path, text] of messageFiles(definitions, await kafkaJars(LAST_KAFKA_3))) {
     strictEqual(readFileSync(new URL(path, protocol), 'utf8'), text, path)
   }
 })

@@ -20,6 +20,7 @@ import { siteTopicConfigs } from '../../support/kafka/cluster.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout, type Tool } from '../../support/requirements.ts'
+import { drill, summaryOf, tracesAt } from '../../support/scenarios/drills.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import type { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { createLink } from '../../support/scenarios/tunnel-links.ts'
@@ -117,6 +118,7 @@ describe('a migration in client mode', { skip: skipWithout('java') }, () => {
     'an aborted cutover reopens the source, and the mirror stays fenced and continues [rollback: client]',
     diagnosed(rollsBack),
   )
+  test("a drill's canary needs no secret, and removes its topic, its fence and its group", diagnosed(drills))
   test('Kafka Streams and Connect move under load, and process each record once', diagnosed(movesPipeline))
   test("the moved topics have the source's configs and ACLs, and no fence [configs: client]", diagnosed(leavesNoFence))
   test('after the cutover, a topic goes back to the source and is mirrored again', diagnosed(startsOver))
@@ -303,6 +305,25 @@ async function rollsBack(): Promise<void> {
   await assertFenced('orders')
 }
 
+async function drills(): Promise<void> {
+  const { cluster, there, here } = fixture
+  await there.call('admin-groups', { op: 'alter-offsets', group: 'drillers', offsets: { 'orders-0': 0 } })
+  await eventually(async () => match(await lockstep('group list --link move'), /drillers.*SYNCED/), WAIT)
+  await eventually(() => drill(nodes[0], '--link move'), WAIT)
+  const before = await tracesAt(here)
+  const report = await drill(nodes[1], '--link move --canary orders')
+  deepStrictEqual([report.mode, report.canary?.topic], ['CLIENT', 'orders'])
+  match(summaryOf(report, 'canary'), /with 1 group$/)
+  // The nodes have only the permissions that mirroring needs.
+  match(JSON.stringify(report.checks.at(-1)), /"clean_up","status":"WARNING".*grant the nodes DELETE/)
+  await eventually(async () => deepStrictEqual(await tracesAt(here), { ...before, names: ['drillers'] }), WAIT)
+  const acls = allow('lockstep', ['GROUP', '__lockstep-drill-', 'PREFIXED'], 'DELETE')
+  await grant(cluster, here, acls)
+  match(summaryOf(await drill(nodes[0], '--link move --clean-up'), 'clean_up'), /1 group$/)
+  await here.call('admin-security', { op: 'delete-acls', filters: acls })
+  await eventually(async () => deepStrictEqual(await tracesAt(here), before), WAIT)
+}
+
 async function movesPipeline(): Promise<void> {
   const { cluster, there, here } = fixture
   await connectorsCreated
@@ -315,7 +336,8 @@ async function movesPipeline(): Promise<void> {
   }, WAIT)
   // The check mirrors the applications' topics, which are newer than the link.
   await eventually(() => lockstep(`${CUTOVER} --dry-run`), WAIT)
-  const result: CutoverData = JSON.parse(await lockstep(`${CUTOVER} --quiet-period 3s -o json`))
+  // The pipeline still writes, so the lag at this moment depends on the machine's speed. The cutover waits for it.
+  const result: CutoverData = JSON.parse(await lockstep(`${CUTOVER} --quiet-period 3s --max-lag 1m -o json`))
   deepStrictEqual([result.state, result.stranded_records], ['COMPLETED', 0])
   deepStrictEqual(await mirrorsOf('move'), MOVED)
   const countedAtSource = (await committedCounts(there)).get('word')?.length ?? 0

@@ -113,7 +113,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       const body = { source_topic_name: 'start-offset', validate_only: true }
       const report = await runningNode().rest.call('POST', `/links/${LINK}/mirrors?report=true`, body)
       const text = (report as { warnings: string[] }).warnings.join('\n')
-      match(text, /can be exact: .* 150,003 fillers/)
+      match(text, /can be exact: .*\n.* 150,003 fillers/)
       doesNotMatch(text, /Clients can write/)
       await rejects(fixture.here.describe('start-offset'), { javaClass: 'UnknownTopicOrPartitionException' })
     }),

@@ -153,6 +153,14 @@ test('--check probes a scratch topic, removes it, and leaves a running node alon
   equal((await first.rest.request('GET', '/readyz')).status, 200)
 })
 
+test('--check warns of a clock that is behind, although the destination accepts its records', async t => {
+  const { now } = Date
+  t.mock.method(Date, 'now', () => now() - 2 * 3_600_000)
+  const { warnings, problems } = await check('lockstep')
+  deepEqual(problems, [])
+  match(warnings.join(), /^the node's clock is 7\d{3} s behind the destination's: synchronize/)
+})
+
 test('--check names the missing permissions, and the fallback that works without them', async () => {
   const { problems } = await check('limited')
   for (const missing of [
@@ -169,7 +177,8 @@ test('--check names the missing permissions, and the fallback that works without
   const withoutAlter = await check('limited')
   equal(withoutAlter.problems.length, 1, withoutAlter.problems.join('\n'))
   match(withoutAlter.problems.join(), /lacks ALTER on the cluster.*gap.fill to transactions, which works here/)
-  match(withoutAlter.warnings.join('\n'), /on every mirror topic\n.*on every group.*\n.*lacks DESCRIBE on the cluster/)
+  match(withoutAlter.warnings.join('\n'), /^[^\n]*lacks DESCRIBE on the cluster[^\n]*$/)
+  match(JSON.stringify(withoutAlter), /Each mirror topic needs that.*Each synced group needs that/)
   deepEqual((await check('limited', { 'lockstep.client.gap.fill': 'transactions' })).problems, [])
 })
 

@@ -122,7 +122,10 @@ after(() => opened.close())
 
 test('the dry run says that a topic can be exact, and what it costs', async () => {
   const statement = await run('mirror create app.compacted --link west --dry-run')
-  match(statement, /"app.compacted" can be exact.*about \d+ bytes per replica.*timestamp type CreateTime/s)
+  match(
+    statement,
+    /Note: "app.compacted" can be exact.*about \d+ bytes per replica.*\nWarning: .*timestamp type CreateTime/,
+  )
 })
 
 test('a synced writer is kept out until the promote, which restores the configs and syncs the offsets', async () => {

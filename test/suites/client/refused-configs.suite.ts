@@ -121,6 +121,21 @@ describe('a destination that refuses topic configs', { skip: skipWithout('java')
     await hasConfigs('keyed', { 'cleanup.policy': 'compact,delete', 'retention.ms': '604800000' })
   })
 
+  test('a mirror gets its own retention once its link stops syncing it, unless the destination refuses that', async () => {
+    await mirror('kept')
+    const update = (ms: number, exitCode = 0) => cli(`mirror update kept --config retention.ms=${ms}`, exitCode)
+    match(await update(864_000_000, 1), /link 'west' copies it.*topic\.config\.sync\.include/)
+    await cli('link update west --config topic.config.sync.include=delete.retention.ms')
+    await update(864_000_000)
+    await destination.setRules({ ...RULES, max: { ...RULES.max, 'retention.ms': 900_000_000 } })
+    match(await update(999_000_000, 1), /cannot be set to '999000000': the destination refuses it/)
+    await destination.setRules(RULES)
+    await hasHealth('kept', [])
+    await hasConfigs('kept', { 'retention.ms': '-1' })
+    await cli('mirror promote kept --link west --wait')
+    await hasConfigs('kept', { 'retention.ms': '864000000' })
+  })
+
   test('the deletion of a link names what its failovers could not set', async () => {
     await mirror('last')
     await there.alterConfigs('last', { 'max.message.bytes': '10485760' })

@@ -8,7 +8,14 @@ import { lintChart, renderChart } from '../../../scripts/chart/helm.ts'
 import { parseProperties } from '../../../src/core/properties.ts'
 import { blocksOf } from '../../support/documents/command-blocks.ts'
 import { clientValues, joinedValues, securedValues } from '../../support/kubernetes/chart-values.ts'
-import { find, type Manifest, releasedManifests, type Service, workloadOf } from '../../support/kubernetes/manifests.ts'
+import {
+  find,
+  type Manifest,
+  nodePropertyOf,
+  releasedManifests,
+  type Service,
+  workloadOf,
+} from '../../support/kubernetes/manifests.ts'
 import { schemaProblems } from '../../support/kubernetes/schemas.ts'
 import { skipWithout } from '../../support/requirements.ts'
 
@@ -161,6 +168,31 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
     ])
   })
 
+  test('the default disk limit is at most half of the volume, and a chosen limit is kept', () => {
+    const GIB = 2 ** 30
+    const limitOf = (size: string, chosen: object = {}) => {
+      const values = { ...joined, joined: { ...joined.joined, ...chosen }, storage: { size } }
+      return nodePropertyOf(render(values), 'lockstep.log.local.max.bytes')
+    }
+    const defaults = { '10Gi': 5 * GIB, '1.5Gi': 0.75 * GIB, '512Mi': GIB / 4, '30G': 15e9, '1Ti': 20 * GIB }
+    for (const [size, bytes] of Object.entries(defaults)) strictEqual(limitOf(size), String(bytes), size)
+    // The volumes may have been expanded since the install.
+    strictEqual(limitOf('10Gi', { localMaxBytes: 50 * GIB }), String(50 * GIB))
+    strictEqual(limitOf('10Gi', { localMaxBytes: 0 }), undefined)
+  })
+
+  test('nodes get no service account token, unless the values name an account or the token', () => {
+    const mountsToken = (values: object) => workloadOf(render(values)).template.spec.automountServiceAccountToken
+    for (const values of [{}, joined, client]) strictEqual(mountsToken(values), false)
+    const url = 'file:///var/run/secrets/kubernetes.io/serviceaccount/token'
+    for (const values of [
+      { serviceAccountName: 'mirror' },
+      { config: { 'org.apache.kafka.sasl.oauthbearer.allowed.urls': url } },
+      { links: [{ name: 'west', configs: { 'sasl.oauthbearer.token.endpoint.url': url } }] },
+    ])
+      strictEqual(mountsToken(values), undefined)
+  })
+
   test('a node affinity keeps the anti-affinity', () => {
     const podAffinityTerm = { labelSelector: { matchLabels: { app: 'mirror' } }, topologyKey: 'kubernetes.io/hostname' }
     deepStrictEqual(workloadOf(render(customized)).template.spec.affinity, {
@@ -176,9 +208,7 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
       'ssl.principal.mapping.rules': 'RULE:^CN=(\\w+)\\.example$/$1/,\r\nDEFAULT',
     }
     const manifests = render({ config })
-    const properties = parseProperties(find(manifests, 'ConfigMap').data?.['server.properties'] ?? '')
-    for (const [name, value] of Object.entries(config))
-      strictEqual(properties.find(property => property.name === name)?.value, String(value))
+    for (const [name, value] of Object.entries(config)) strictEqual(nodePropertyOf(manifests, name), String(value))
     const checksum = (all: Manifest[]) => workloadOf(all).template.metadata?.annotations['checksum/config']
     notStrictEqual(checksum(manifests), checksum(render({})))
   })

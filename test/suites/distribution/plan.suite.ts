@@ -3,26 +3,25 @@
  * written. The source allows access without an ACL, and the destination denies it.
  */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { parse } from 'yaml'
 import { renderChart } from '../../../scripts/chart/helm.ts'
 import type { ReadinessData } from '../../../src/rest/schemas/cutover.ts'
+import { readCommitted } from '../../support/client-mode/committed-records.ts'
 import type { ClientSecurity } from '../../support/clients/client-record.ts'
 import { javaProperties } from '../../support/clients/client-security.ts'
-import { blocksOf } from '../../support/documents/command-blocks.ts'
-import { DocumentShell } from '../../support/documents/document-shell.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
-import { quickJvm } from '../../support/kafka/class-archive.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
-import { kafkaJars } from '../../support/kafka/jars.ts'
 import { Opened } from '../../support/opened.ts'
 import { writeProperties } from '../../support/properties-file.ts'
 import { skipWithout } from '../../support/requirements.ts'
+import { nodeOption, PlanSite } from '../../support/runbooks/plan-site.ts'
+import { tracesAt } from '../../support/scenarios/drills.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { changeAccess } from '../../support/security/changed-access.ts'
 import { Credentials } from '../../support/security/credentials.ts'
@@ -32,7 +31,6 @@ const skip = skipWithout('java', 'helm')
 const version = '4.3.1'
 const SHOP = Array.from({ length: 20 }, (_, index) => `shop.topic-${index}`)
 const APP = ['app.orders', 'app.count-store-changelog', 'app.connect-offsets']
-const WAIT = { timeoutMs: 60_000, intervalMs: 1000 }
 
 const opened = new Opened()
 let source: KafkaCluster
@@ -41,7 +39,7 @@ let there: TopicSide
 let here: TopicSide
 let sideAs: (cluster: KafkaCluster, user: string) => TopicSide
 let authOf: (user: string) => ClientSecurity
-let shell: DocumentShell
+let site: PlanSite
 let folder: string
 
 before(async () => {
@@ -63,8 +61,8 @@ before(async () => {
   sideAs = ({ bootstrap }, user) => new TopicSide(started[2], { bootstrap, dataDirectory: '', auth: authOf(user) })
   ;[there, here] = [sideAs(source, 'admin'), sideAs(destination, 'admin')]
 
-  folder = await mkdtemp(join(tmpdir(), 'lockstep-plan-'))
-  await opened.add(Promise.resolve({ close: () => rm(folder, { recursive: true, force: true }) }))
+  site = await opened.add(PlanSite.open(destination, { PRINCIPAL: 'User:bob' }))
+  folder = site.folder
   const clientOf = (user: string) => {
     const { 'ssl.truststore.certificates': _, ...others } = javaProperties(scramAuth(credentials, user))
     return { ...others, 'ssl.truststore.location': credentials.file('ca.pem') }
@@ -78,11 +76,6 @@ before(async () => {
     'sasl.password': 'carol-s3cret',
     'ssl.ca.location': credentials.file('ca.pem'),
   })
-  const tool = `java ${quickJvm.join(' ')} -cp '${await kafkaJars(version)}/*' org.apache.kafka.tools.AclCommand`
-  await writeFile(join(folder, 'kafka-acls'), `#!/bin/sh\nexec ${tool} "$@" 2> /dev/null\n`, { mode: 0o755 })
-  shell = await opened.add(
-    DocumentShell.open(folder, { DESTINATION_ADMIN_FILE: 'admin.properties', PRINCIPAL: 'User:bob' }),
-  )
 
   const topics = [...SHOP, ...APP].map(name => ({
     name,
@@ -101,11 +94,7 @@ before(async () => {
 })
 after(() => opened.close())
 
-async function run(text: string): Promise<string> {
-  const { failed, output } = await shell.run({ file: '', line: 0, language: 'sh', flags: [], text })
-  strictEqual(failed, '', `${text}\n${output}`)
-  return output
-}
+const run = (text: string): Promise<string> => site.run(text)
 
 const planCommand = (options: string): string =>
   `lockstep plan --source-bootstrap-server ${source.bootstrap} --source-command-config old.properties --sample 200ms ${options}`
@@ -113,58 +102,41 @@ const planCommand = (options: string): string =>
 const toDestination = (file: string): string =>
   `--destination-bootstrap-server ${destination.bootstrap} --destination-command-config ${file}`
 
-/** A node's listeners take the ports after its REST port. */
-async function nodeOption(): Promise<string> {
-  const ports = await freePorts(6)
-  return `--node 127.0.0.1:${ports.find((port, index) => ports[index + 2] === port + 2)}`
-}
-
 const wordsIn = (text: string): number => text.split(/\s+/).length
 
 const isAccessStep = (command: string): boolean => command.startsWith('kafka-acls')
 
-/** Runs the blocks in order. `before` can act ahead of a command. */
+/**
+ * Runs the blocks in order. `before` can act ahead of a command. The suite `plan-shapes` runs the last step of a
+ * recovery, which a lost source cannot complete.
+ */
 async function follow(directory: string, report: string, before: (command: string) => Promise<unknown>): Promise<void> {
-  const file = join(folder, directory, 'RUNBOOK.md')
-  const commandsOfRunbook = () =>
-    blocksOf(file).map(({ text }) =>
-      text
-        .replace(/(?<!\$)(SOURCE|DESTINATION)_ADMIN_FILE/g, 'admin.properties')
-        .replace('BROKER_PROPERTIES', join(destination.node(1).dataDirectory, '../server.properties')),
-    )
+  const runbook = () => site.read(`${directory}/RUNBOOK.md`)
   const read = [await readFile('README.md', 'utf8'), report]
-  const [firstStep = ''] = (await readFile(file, 'utf8')).split('## 2.')
+  const [firstStep = ''] = (await runbook()).split('## 2.')
   const plansAgain = firstStep.includes('Continue with the new runbook')
   if (plansAgain) {
-    const output = await run(commandsOfRunbook()[0] ?? '')
+    const output = await run(site.commandsOf(directory)[0] ?? '')
     read.push(firstStep, output.slice(output.indexOf('Checking the')))
     doesNotMatch(output, /Size +unknown|complete inventory|Missing permissions/)
   }
-  const commands = commandsOfRunbook()
+  const all = site.commandsOf(directory)
+  const failover = all.findIndex(command => command.includes('--wait'))
+  const commands = failover < 0 ? all : all.slice(0, failover + 1)
   // The applications need their grants only because the two clusters have different defaults.
   const count = (plansAgain ? 2 : 1) + commands.filter(command => !isAccessStep(command)).length
-  const words = wordsIn([...read, await readFile(file, 'utf8')].join(' '))
+  const words = wordsIn([...read, await runbook()].join(' '))
   ok(count <= 8 && words <= 3000, `${count} commands and ${words} words`)
   for (const command of commands) {
     await before(command)
-    if (/^lockstep server \S+ \S+$/.test(command)) {
-      // The background job empties the file only later, so the log of an earlier node would count.
-      await rm(join(folder, 'node.log'), { force: true })
-      await run(`${command} > node.log 2>&1 &`)
-      await eventually(async () => match(await readFile(join(folder, 'node.log'), 'utf8'), /the node is ready/), WAIT)
-    } else if (command.startsWith('lockstep cutover')) await eventually(() => run(command), WAIT)
-    else {
-      if (command.includes('uninstall')) await stopNode()
-      await run(command)
-    }
+    await site.perform(command)
   }
 }
 
-const stopNode = (): Promise<string> => run('kill $! && wait $!')
-
 async function assertFiles(directory: string): Promise<void> {
   const read = (name: string) => readFile(join(folder, directory, name), 'utf8')
-  for (const name of await readdir(join(folder, directory))) doesNotMatch(await read(name), /s3cret/, name)
+  for (const name of await readdir(join(folder, directory), { recursive: true }))
+    if (name !== 'failback') doesNotMatch(await read(name), /s3cret/, name)
   const values = parse(await read('values.yaml'))
   match(JSON.stringify(renderChart({ values })), /\$\{file:\/etc\/lockstep-links\/\d-old\.properties:sasl\.password\}/)
   doesNotMatch(JSON.stringify(values), new RegExp(tmpdir()))
@@ -213,7 +185,7 @@ test('the report has what is there, and calls unknown what the principal cannot 
   deepStrictEqual([topic('shop.topic-19'), topic('shop.topic-1').bytes], [undefined, 0])
   ok(topic('shop.topic-0').bytes > 300)
   deepStrictEqual([plan.topics_complete, plan.first_copy.bytes, plan.first_copy.ms], [false, null, null])
-  deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['joined', 2, 2])
+  deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['client', 1, 2])
   match(JSON.stringify(plan.findings), /For a complete inventory.*not synced: segment\.ms/)
   deepStrictEqual(
     plan.missing_permissions.map(({ command }: { command: string }) => command.replace(/.* User:carol /, '')),
@@ -260,6 +232,7 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
     if (isAccessStep(command)) await access.refusesLockout()
     if (command.startsWith('lockstep cutover')) await access.changeAccess()
   })
+  match(await site.read('migration/RUNBOOK.md'), /Finish.*The write block stays at the source.*--unblock.*link delete/s)
   await access.admitsApplication()
   for (const topic of ['shop.topic-0', 'shop.topic-19'])
     deepStrictEqual(await here.consume(topic), await there.consume(topic))
@@ -276,25 +249,70 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
   match(await run(again), /FAILED +The destination already has shop\.topic-0,.*exit 3/s)
 })
 
+test('the runbooks of both directions lead to the standby and back, with client mode at both clusters', {
+  skip,
+}, async t => {
+  t.after(() => site.stopNodes())
+  const topics = ['twin.calm', 'twin.stranded']
+  for (const topic of topics) {
+    await there.createTopic(topic)
+    await eventually(() => there.produce(topic, { generate: { count: 10 } }))
+  }
+  await there.call('admin-groups', { op: 'alter-offsets', group: 'twins', offsets: { 'twin.calm-0': 4 } })
+  // The nodes may not describe this group, which must not keep a canary from finding its own.
+  await here.createTopic('own')
+  await eventually(() => here.call('admin-groups', { op: 'alter-offsets', group: 'others', offsets: { 'own-0': 0 } }))
+  const nodes = `${await nodeOption()} ${await nodeOption(1, '--source-node')}`
+  const options = `--for disaster-recovery --mode client --topics 'twin.*' --groups twins,billing --directory twin ${nodes}`
+  match(await run(planCommand(`${toDestination('new.properties')} ${options}`)), /^Way back +optional, with 1 node/m)
+  await run(site.commandsOf('twin')[0] ?? '')
+  await assertFiles('twin')
+  doesNotMatch(await site.read('twin/links.yaml'), /BIDIRECTIONAL/)
+  const [first, second] = [site.commandsOf('twin'), site.commandsOf('twin/failback')]
+  /** Runs the next blocks, up to the one that contains `last`. */
+  const performTo = async (commands: string[], last: string): Promise<void> => {
+    const count = commands.findIndex(command => command.includes(last)) + 1
+    ok(count > 0, last)
+    for (const command of commands.splice(0, count))
+      await site.perform(command.startsWith('lockstep drill') ? `${command} --canary twin.calm` : command)
+  }
+  const valuesAt = async (side: TopicSide) => await Promise.all(topics.map(topic => readCommitted(side, topic)))
+  await performTo(first, '--check')
+  await performTo(first, 'lockstep server')
+  match(first.shift() ?? '', /^lockstep apply/)
+  await performTo(second, 'source-links.yaml')
+  await site.awaitHealthy('twin', topics.length)
+  await performTo(first, 'mirror failover')
+  const [drill] = (await readdir(join(folder, 'twin/drills'))).toSorted().slice(-1)
+  match(await site.read(`twin/drills/${drill}`), /^\*\*PASSED\./m)
+  deepStrictEqual((await tracesAt(here)).names, [])
+  await there.produce('twin.stranded', { records: [{ value: 'stranded' }] })
+  for (const topic of topics) await here.produce(topic, { records: [{ value: 'after the failover' }] })
+  await performTo(second, 'reverse-and-start')
+  match(await run('lockstep tail read twin/failback/stranded/*/*/*.log'), /stranded/)
+  for (const topic of topics) await there.produce(topic, { records: [{ value: 'back' }] })
+  await eventually(async () => deepStrictEqual(await valuesAt(here), await valuesAt(there)))
+  await performTo(second, 'link delete')
+  await site.stopLastNode()
+  await run(second[0] ?? '')
+  await performTo(first, 'uninstall')
+  doesNotMatch(JSON.stringify(await stateOf(there)), /User:(carol|lockstep),/)
+  // At this open source, `carol` looks like an application, and a deleted link keeps the ACLs that it has synced.
+  doesNotMatch(JSON.stringify(await stateOf(here)), /User:lockstep,/)
+})
+
 test('the runbook for a standalone node fails over', { skip }, async () => {
   const options = `--for disaster-recovery --mode standalone --topics app.orders --directory edge ${await nodeOption()}`
   const report = await run(planCommand(options))
   await assertFiles('edge')
   await follow('edge', report, awaitCopy('edge', 1))
   match(await run('lockstep mirror list --context edge/context.json'), /app\.orders +STOPPED/)
-  await stopNode()
+  await site.stopNodes()
 })
 
-/** An operator reads the dry run before the source is lost. */
+/** An operator runs the drill before the source is lost. */
 const awaitCopy = (directory: string, topics: number) => async (command: string) => {
-  if (!command.includes('--dry-run')) return
-  await eventually(async () => {
-    const mirrors = JSON.parse(await run(`lockstep mirror list --context ${directory}/context.json -o json`))
-    deepStrictEqual(
-      mirrors.map(({ health }: { health: string }) => health),
-      Array(topics).fill('HEALTHY'),
-    )
-  }, WAIT)
+  if (command.startsWith('lockstep drill')) await site.awaitHealthy(directory, topics)
 }
 
 test('a lost source fails over in joined mode with 8 commands', { skip }, async () => {
@@ -309,7 +327,7 @@ test('a lost source fails over in joined mode with 8 commands', { skip }, async 
   await follow('standby', report, async command => {
     if (isAccessStep(command)) await access.refusesLockout()
     await awaitCopy('standby', APP.length)(command)
-    if (command.includes('--dry-run')) await access.changeAccess()
+    if (command.startsWith('lockstep drill')) await access.changeAccess()
     if (command.includes('--wait')) await source.node(1).kill()
   })
   for (const [index, topic] of APP.entries()) {
@@ -317,4 +335,5 @@ test('a lost source fails over in joined mode with 8 commands', { skip }, async 
     await here.produce(topic, { records: [{ key: 'k', value: 'new' }] })
   }
   await access.admitsApplication()
+  await run('lockstep link delete from-source --context standby/context.json')
 })

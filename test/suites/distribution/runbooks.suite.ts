@@ -41,7 +41,7 @@ const steps = {
   ...stepsOf(MIGRATION, 'Moving back', 'adopt', 'stopForwarding'),
   ...stepsOf(RECOVERY, '3. Fail over', 'failover'),
 }
-const RESTART = /Restart\s+the\s+clients\s+against\s+this\s+cluster/
+const RESTART = /Stop\s+the\s+clients\s+that\s+still\s+use\s+the\s+source/
 const WAIT = { timeoutMs: 45_000, intervalMs: 500 }
 
 const installed = await installedPackage()

@@ -36,9 +36,9 @@ const WAIT = { intervalMs: 300 }
 
 type Scenario = (opened: Opened, root: string, release: Release) => Promise<void>
 
-/** The scenarios share nothing, and spend much of their time waiting for sessions, syncs and elections. */
-describe('upgrades', { skip: skipWithoutHistory(), concurrency: 2 }, () => {
-  test('a joined node with a disk limit', { skip: skipWithout('java'), concurrency: 1 }, async t => {
+/** One scenario at a time, because another suite's clusters run beside it. */
+describe('upgrades', { skip: skipWithoutHistory() }, () => {
+  test('a joined node with a disk limit', { skip: skipWithout('java') }, async t => {
     const site = await TailUpgrade.start(openedFor(t))
     await t.test('every release before 0.4.0 refuses its tails, until the node has copied its logs in full', () =>
       site.assertRefusedBy(RELEASE_NAMES.filter(release => isBefore(release, '0.4.0'))),

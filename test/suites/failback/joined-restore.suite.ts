@@ -66,7 +66,7 @@ async function offsetsOf(side: TopicSide, group: string): Promise<Record<string,
   return Object.fromEntries(Object.entries(found).map(([partition, [offset]]) => [partition, offset]))
 }
 
-test('a topic of Java brokers is cut on all replicas to what its successor has, below the high watermark, and follows', {
+test('a topic of Java brokers is cut on all replicas to what its successor has, below the high watermark, and follows [failback: joined]', {
   skip,
 }, async () => {
   const { original, there } = fixture

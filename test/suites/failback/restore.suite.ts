@@ -16,6 +16,7 @@ import {
   type Peer,
   type PeersFixture,
   startPeersFixture,
+  valuesOf,
 } from '../../support/scenarios/peers-fixture.ts'
 
 const topic = 'orders'
@@ -73,7 +74,7 @@ test('both halves of a link have one id, and each sees the other', async () => {
     })
 })
 
-test('a source that was lost and comes back is cut to what its successor has, to the record, and follows it', async () => {
+test('a source that was lost and comes back is cut to what its successor has, to the record, and follows it [failback: standalone]', async () => {
   const { east, west } = fixture
   await createTopic(east, topic, partitions.length)
   await fill(east, topic, 'a')
@@ -119,6 +120,15 @@ test('a source that was lost and comes back is cut to what its successor has, to
   const ends = Map.groupBy(records, ({ transaction }) => transaction)
   deepStrictEqual([ends.get('committed')?.length, ends.get('aborted')?.length], [6, 6])
   ok(ends.get('aborted')?.every(({ value }) => value.includes('abort')))
+
+  const produceTo = ({ node }: Peer) =>
+    lockstep(node, ['tail', 'produce', ...listed.split(', '), '--bootstrap-server', node.bootstrap])
+  match((await produceTo(east)).stderr, /is a mirror on this cluster/)
+  const kept = await valuesOf(west, topic)
+  strictEqual((await produceTo(west)).status, 0)
+  const stranded = records.filter(({ transaction }) => transaction !== 'aborted').map(({ value }) => value)
+  deepStrictEqual((await valuesOf(west, topic)).sort(), [...kept, ...stranded].sort())
+  await inSync()
 })
 
 test('the roles change once more, and a node that is killed in between goes on where it was', async () => {

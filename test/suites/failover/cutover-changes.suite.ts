@@ -7,7 +7,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import { denyWrites } from '../../../src/link/tasks/acls/write-block-acls.ts'
+import { denyWrites } from '../../../src/link/ports/write-block-acls.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { CHANGE_NAMES, nameOf, OUTAGES, runHistory, STATES } from '../../support/cutover/change-history.ts'
 import { ChangingKafka, type Clusters, connect } from '../../support/cutover/changing-kafka.ts'

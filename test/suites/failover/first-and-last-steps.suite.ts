@@ -360,7 +360,7 @@ migrationTest('client mode, from the identity policy', 'payments', '', async mig
   await eventually(async () => match(String(await aclsOf(here)), /(?=.*__lockstep).*User:app/), WAIT)
   await eventually(() => run(quotedIn(MIGRATION, '3. Check readiness')), WAIT)
   await permitBlock(migration)
-  match(await run(steps.cutover), /Restart\s+the\s+clients/)
+  match(await run(steps.cutover), /Stop\s+the\s+clients\s+that/)
 
   match(await runRefused(uninstall, 1), /a node in client mode is running/)
   await node.stop()

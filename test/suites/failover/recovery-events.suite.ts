@@ -2,7 +2,7 @@
  * Routine events on a link, against Apache Kafka. Each has its own link and a job that reads 400 orders and writes
  * invoices. The source is killed once. A failover must then protect the job, or warn of it by name.
  */
-import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
@@ -98,6 +98,23 @@ class Job {
     await this.work(300, output)
   }
 
+  /** The recovery point in REST, and its age in the metrics. */
+  async pointAt({ node }: ModeDestination) {
+    const { recovery_point: point } = (await node.rest.call('GET', `/links/${this.name}`)) as LinkData
+    const { body } = await node.rest.request('GET', '/metrics')
+    const metric = RegExp(`^lockstep_recovery_point_age_seconds\\{.*link="${this.name}".*\\} (\\S+)`, 'm')
+    const seconds = metric.exec(String(body))?.[1]
+    ok(point)
+    return { ...point, metricMs: seconds === undefined ? null : Math.round(Number(seconds) * 1000) }
+  }
+
+  /** Asserts it once, because the age must not look fresh for a while. */
+  async hasUnknownAge(at: ModeDestination, topic: string) {
+    const { age_ms: ageMs, metricMs, held_back_by: heldBackBy } = await this.pointAt(at)
+    deepEqual({ ageMs, metricMs }, { ageMs: null, metricMs: null }, at.mode)
+    ok(heldBackBy.includes(`${this.name}-${topic}`), `${at.mode}: ${heldBackBy}`)
+  }
+
   offsetAt = (side: TopicSide) => offsetOf(side, this.name, `${this.name}-orders`)
 
   async failOver({ node }: ModeDestination, query = ''): Promise<AlterRow[]> {
@@ -145,20 +162,59 @@ const EVENTS: Record<string, Event> = {
     },
   },
   taken: {
-    title: 'a topic whose name is taken holds the point back',
+    title: 'a topic whose name is taken holds the point back, and the age is true',
     async happen(job) {
       await everywhere(({ side }) => side.createTopic('taken-new'))
       await job.start([], autoCreating('taken-new'))
       await source.createTopic('taken-new')
+      await source.produce('taken-new', { generate: { count: 1 } })
+      const writtenMs = Date.now()
       await job.work(300, 'new')
-      await everywhere(({ node }) =>
-        eventually(async () => {
-          const { recovery_point: point } = (await node.rest.call('GET', '/links/taken')) as LinkData
-          deepEqual(point?.held_back_by, ['taken-new (no mirror)'])
-        }, POLL),
-      )
+      await everywhere(async at => {
+        await eventually(async () => deepEqual((await job.pointAt(at)).held_back_by, ['taken-new (no mirror)']), POLL)
+        const missingMs = Date.now() - writtenMs
+        const { age_ms: ageMs, metricMs } = await job.pointAt(at)
+        ok(Math.min(ageMs ?? 0, metricMs ?? 0) >= missingMs, `${at.mode}: ${ageMs} and ${metricMs} < ${missingMs}`)
+      })
     },
     check: resumesAt(100),
+  },
+  paused: {
+    title: 'the age is unknown while a progress topic is paused',
+    async happen(job) {
+      await job.start(['positions'], { 'mirror.progress.topics': 'paused-positions' })
+      await everywhere(async at => {
+        const link = MirrorLink.of(at.node, job.name)
+        await link.must('pause', ['paused-positions'])
+        await job.hasUnknownAge(at, 'positions')
+        await link.must('resume', ['paused-positions'])
+        await eventually(async () => notEqual((await job.pointAt(at)).metricMs, null), POLL)
+      })
+      await job.lag()
+    },
+    check: resumesAt(100),
+  },
+  copying: {
+    title: 'the age is unknown during a first copy',
+    async happen(job) {
+      await job.start()
+      await source.createTopic('copying-archive')
+      await job.withhold('archive')
+      await source.produce('copying-archive', { generate: { count: 500 } })
+      await everywhere(async at => {
+        await MirrorLink.of(at.node, job.name).mirror('copying-archive')
+        await job.hasUnknownAge(at, 'archive')
+      })
+      await job.work(300, 'archive')
+      await everywhere(at => job.hasUnknownAge(at, 'archive'))
+    },
+    async check(job, at) {
+      match(
+        warningsOf(await job.failOver(at)),
+        /newer than the recovery point: copying-archive\. Output .* \(copying\)/,
+      )
+      equal(await job.offsetAt(at.side), 100)
+    },
   },
   deleted: {
     title: 'a deleted topic holds nothing back',

@@ -145,6 +145,9 @@ test('consumer groups are told with their members, assignments and lags', async 
   } finally {
     await consumer.disconnect()
   }
+  const path = `/consumer-groups/${encodeURIComponent('readers/of orders')}`
+  await eventually(() => send({ method: 'DELETE', path }, 204))
+  await refused({ method: 'DELETE', path }, [404, 40403])
 })
 
 test('ACLs are created, found by filters and deleted', async () => {

@@ -40,7 +40,7 @@ before(async () => {
   client = new ContractClient(node.rest.origin, node.clusterId, document)
   for (const topic of ['orders', 'payments', 'kept', 'wide']) {
     await sides.source.createTopic(topic, { partitions: 2 })
-    await sides.source.produce(topic, { generate: { count: 20 } })
+    for (const partition of [0, 1]) await sides.source.produce(topic, { partition, generate: { count: 10 } })
   }
 })
 after(() => fixture?.close())
@@ -162,6 +162,21 @@ test('M5–M11: verbs answer 200 with a row per topic, dry runs change nothing',
     const { data } = await action(`${name}?validate_only=true`, kind, ['kept'])
     ok((data[0]?.error_code ?? 0) !== 0, `${name} needs the other half of a bidirectional link, and says so`)
   }
+  const { topic_id } = (await fixture.node.rest.call('GET', '/topics/orders')) as { topic_id: string }
+  const batches = `${L}/mirrors/orders/partitions/0/batches?from_offset=0&to_offset=1`
+  const first = (await read(`${batches}&topic_id=${topic_id}`, own.recordBatches)) as { batches: string }
+  strictEqual(Buffer.from(first.batches, 'base64').readBigInt64BE(0), 0n)
+  await refused({ method: 'GET', path: `${batches}&topic_id=other` }, [400, 40002])
+  await refused({ method: 'GET', path: batches }, [400, 400])
+  const recopy = { method: 'POST', path: `${L}/mirrors:truncate-and-restore?validate_only=true` } as const
+  const range = { topic_id, partition: 0, from_offset: 0, to_offset: 1 }
+  const ofRecopy = { mirror_topic_names: ['kept'], recopy: true }
+  await send(
+    { ...recopy, body: { ...ofRecopy, exported: [range] } },
+    200,
+    mirrors.altered('KafkaTruncateAndRestoreMirror'),
+  )
+  await refused({ ...recopy, body: { ...ofRecopy, exported: [{ ...range, from_offset: -1 }] } }, [400, 400])
   const pattern = { method: 'POST', path: `${L}/mirrors:pause?validate_only=true` } as const
   const byPattern = (await send(
     { ...pattern, body: { mirror_topic_name_pattern: 'kep.' } },

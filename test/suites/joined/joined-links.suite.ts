@@ -2,13 +2,14 @@
  * Links into a complete Apache Kafka 4.3.1 that Lockstep nodes have joined: mirrors on every Java replica, groups, and
  * what two nodes do for each other.
  */
-import { deepStrictEqual, fail, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, fail, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { alertRules } from '../../../scripts/docs/alerts.ts'
+import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { topicByName } from '../../../src/metadata/metadata-image.ts'
 import {
   alterNodeConfigs,
@@ -17,11 +18,13 @@ import {
   nodeConfigs,
 } from '../../../src/metadata/placement/node-configs.ts'
 import { metricsIn } from '../../support/alerts/alert-rules.ts'
+import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
 import { JoinedClient } from '../../support/joined-client.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { topicConfigAt } from '../../support/scenarios/broker-view.ts'
+import { drill, summaryOf, tracesAt, unpassed } from '../../support/scenarios/drills.ts'
 import { assertEqualBatches, assertEqualReads, waitUntilInSync } from '../../support/scenarios/equality.ts'
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { dumpLog } from '../../support/scenarios/logs.ts'
@@ -74,7 +77,7 @@ test('a mirror of a real source is on every Java replica, led by the Lockstep no
   const { there, here } = fixture
   await there.createTopic('orders', { partitions: 2 })
   for (const partition of [0, 1]) await there.produce('orders', { partition, generate: { count: 500 } })
-  await there.produce('orders', { generate: { count: 20 }, transaction: { id: 'a', end: 'abort' } })
+  await there.produce('orders', { partition: 0, generate: { count: 20 }, transaction: { id: 'a', end: 'abort' } })
   link = await fixture.link(first, { 'metadata.max.age.ms': '1000' })
   await link.mirror('orders')
   await assertOnEveryReplica('orders', 2)
@@ -84,6 +87,22 @@ test('a mirror of a real source is on every Java replica, led by the Lockstep no
     strictEqual(leader, 1001)
     strictEqual(isr.length, 3)
   }
+})
+
+async function cli(line: string, node = first): Promise<string> {
+  const { code, out, err } = await lockstepAt(node.rest.origin, line.split(' '))
+  strictEqual(code, 0, `${line}: ${out}${err}`)
+  return out
+}
+
+// The node coordinates no group, and used to report that the cluster has none.
+test('a joined node lists the groups of the Kafka brokers, with their lag', { skip }, async () => {
+  const admin = retryingKafkaJs(fixture.cluster.node(1).address).admin()
+  await admin.connect()
+  await admin.setOffsets({ groupId: 'auditors', topic: 'orders', partitions: [{ partition: 1, offset: '120' }] })
+  await admin.disconnect()
+  await eventually(async () => match(await cli('consumer-group list'), /^auditors +CLASSIC +EMPTY/m))
+  match(await cli('consumer-group lag auditors'), /^orders +1 +120 +500 +380$/m)
 })
 
 test('a joined node tells all the figures that alerts are about', { skip }, async () => {
@@ -128,6 +147,11 @@ test('a mirror with a retention of its own is shortened by it on every replica, 
   strictEqual((await there.describe('readings')).partitions[0]?.logStart, 0)
   const { body } = await first.rest.request('GET', '/metrics')
   match(String(body), /^lockstep_deleted_offsets_total\{reason="(retention_size|leader_log_start)"\} [1-9]/m)
+
+  await cli('mirror update readings --config retention.bytes=500000')
+  await eventually(async () => ok(((await here.describe('readings')).partitions[0]?.logStart ?? 0) >= 3000))
+  strictEqual(await topicConfigAt(cluster.node(1).address, 'readings', 'retention.bytes'), '-1')
+  await rejects(cli('mirror update orders --config retention.ms=5'), /topic\.config\.sync\.include/)
 })
 
 test("a batch above the mirror's segment.bytes reaches every replica, also if the link syncs that config", {
@@ -158,6 +182,24 @@ test('groups keep their configs and last transactional commits, and pass the mar
   consumerGroupsMove({ ...fixture, mode: 'joined', node: first }),
 )
 
+test('a drill passes, and its canary leaves nothing on the Kafka brokers', { skip }, async () => {
+  const { there, here } = fixture
+  await there.createTopic('drilled', { partitions: 2 })
+  await there.produce('drilled', { generate: { count: 20 }, transaction: { id: 'drilled', end: 'commit' } })
+  await there.call('admin-groups', { op: 'alter-offsets', group: 'drillers', offsets: { 'drilled-0': 0 } })
+  const configs = 'consumer.offset.sync.ms=1000,recovery.point.objective.ms=60000'
+  await cli(
+    `link create standby --source-bootstrap-server ${there.bootstrap} --topics drilled --groups drillers --config ${configs}`,
+  )
+  await eventually(async () => deepStrictEqual(unpassed(await drill(first, '--link standby')), []))
+  const before = await tracesAt(here)
+  const report = await drill(first, '--link standby --canary drilled')
+  deepStrictEqual([report.mode, unpassed(report)], ['JOINED', []])
+  match(summaryOf(report, 'canary'), /with 1 group$/)
+  await eventually(async () => deepStrictEqual(await tracesAt(here), before))
+  await cli('link delete standby --fail-over-mirrors')
+})
+
 test('any node takes requests, each mirrors what it leads, and the other goes on where the coordinator was killed [crash: joined]', {
   skip,
 }, async () => {
@@ -170,6 +212,9 @@ test('any node takes requests, each mirrors what it leads, and the other goes on
   await assertOnEveryReplica('payments', 4)
   const [state] = (await here.describe('__lockstep_state')).partitions
   strictEqual(state?.leader, 1001)
+  await cli('mirror update readings --config retention.ms=86400000,segment.ms=7200000', second)
+  strictEqual(await topicConfigAt(first.bootstrap, 'readings', 'retention.ms'), '86400000')
+  await eventually(async () => strictEqual(await topicConfigAt(first.bootstrap, 'readings', 'segment.ms'), '7200000'))
   await first.kill()
   for (const partition of [0, 1, 2, 3]) await there.produce('payments', { partition, generate: { count: 200 } })
   await eventually(async () => {

@@ -46,7 +46,12 @@ for (let index = 0; index * WAVE_SIZE < count; index++) {
       error => [error.stack],
     )
     log(summaryOf(wave.runs))
-    const problems = [...wave.runs.filter(({ findings }) => findings.size > 0).map(run => run.describe()), ...errors]
+    log(`jobs: ${wave.jobs.map(({ plan, outcome }) => `${plan.event} ${outcome}`).join(', ')}`)
+    const problems = [
+      ...wave.runs.filter(({ findings }) => findings.size > 0).map(run => run.describe()),
+      ...wave.jobFindings,
+      ...errors,
+    ]
     if (problems.length > 0)
       for (const { rest, output } of site.nodes) console.log(`--- node ${rest.origin}\n${output}`)
     ok(problems.length === 0, problems.join('\n'))

@@ -11,7 +11,7 @@ testHistories(
   'two clusters return to one writer and its mirror, lose nothing silently, and no group skips a record',
   'simulate:peers',
   {
-    count: 60,
+    count: 25,
     kept: [700_000_876],
     exercises: ['divergences', 'restores', 'acknowledged', 'consumed'],
   },

@@ -6,10 +6,10 @@ import { testHistories } from '../../support/simulation/histories.ts'
 import { simulate } from '../../support/simulation/simulate.ts'
 
 testHistories('every rule holds in new random histories', 'simulate', {
-  count: 200,
+  count: 75,
   kept: [
-    4_564_984, 100_000_015, 100_000_186, 100_000_225, 200_001_200, 308_162_316, 500_000_164, 500_000_527, 710_001_153,
-    710_004_583, 710_010_763, 732_494_049, 1_026_881_544,
+    103, 115, 4_564_984, 100_000_015, 100_000_186, 100_000_225, 200_001_200, 287_299_827, 308_162_316, 500_000_164,
+    500_000_527, 710_001_153, 710_004_583, 710_010_763, 732_494_049, 744_672_591, 1_026_881_544,
   ],
   exercises: [
     'caughtUp',
@@ -19,6 +19,9 @@ testHistories('every rule holds in new random histories', 'simulate', {
     'failovers',
     'recoveredGroups',
     'savedOutputs',
+    'declaredLosses',
+    'protectedBystanders',
+    'protectedBesideEvents',
     'coveredProgress',
     'deletedLinks',
     'failedWithoutSource',

@@ -1,5 +1,5 @@
 /** The web UI of a node in client mode. Standalone nodes are the source and the destination. */
-import { deepStrictEqual, equal, match } from 'node:assert/strict'
+import { deepStrictEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
@@ -23,7 +23,7 @@ async function createTrimmedTopic(source: LockstepNode, topic: string): Promise<
   await Promise.all([producer.disconnect(), admin.disconnect()])
 }
 
-test('the guarantee, the cost of a mirror, its fillers and the refused actions are shown', {
+test('the guarantee, the cost of a mirror, its fillers and its actions are shown', {
   skip: skipWithout('chromium'),
 }, async t => {
   ensureBuiltUi()
@@ -51,7 +51,7 @@ test('the guarantee, the cost of a mirror, its fillers and the refused actions a
     await page.getByRole('main').getByText(GUARANTEE).waitFor()
   }
 
-  equal(await page.getByRole('button', { name: 'Restore topics' }).isDisabled(), true)
+  equal(await page.getByRole('button', { name: 'Restore topics' }).isDisabled(), false)
   await page.getByRole('button', { name: 'New mirrors' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.getByRole('checkbox').last().check()
@@ -65,8 +65,6 @@ test('the guarantee, the cost of a mirror, its fillers and the refused actions a
   await page.getByText(/consumers can read empty fillers in partition 0/).waitFor()
   await page.getByText(/NOT_CAUGHT_UP.*up to 3000 \(at offset [1-9]\d+\)/).waitFor()
   const reverse = page.getByRole('button', { name: /^Reverse/ }).first()
-  equal(await reverse.isDisabled(), true)
-  match((await reverse.getAttribute('title')) ?? '', /cannot truncate/)
-  await page.getByText(/Not possible: "Reverse.*delete the outdated topic and create a mirror/).waitFor()
+  equal(await reverse.isDisabled(), false)
   deepStrictEqual([await seriousFindings(page), complaints], [[], []])
 })

@@ -48,6 +48,13 @@ async function framesOf(page: Page, action: () => Promise<unknown>): Promise<num
   return frames.sort((a, b) => b - a)
 }
 
+test('the table opens with the failed mirrors, in the order of their names', { skip }, async () => {
+  const rows = window.page.locator('.grid-row')
+  deepStrictEqual(new Set(await rows.locator('.status').allInnerTexts()), new Set(['failed']))
+  const names = await rows.getByRole('link').allInnerTexts()
+  deepStrictEqual(names, names.toSorted())
+})
+
 test('of ten thousand mirrors only those that are seen are drawn, wherever one is', { skip }, async () => {
   const { page } = window
   ok((await rowsDrawn(page)) < 60)

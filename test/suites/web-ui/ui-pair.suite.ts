@@ -53,6 +53,8 @@ test('a topic that was lost to its successor is restored: what is cut off is tol
   await dialog.getByRole('checkbox', { name: 'Select orders' }).click()
   await dialog.getByRole('button', { name: 'Dry run of 1 topic' }).click()
   await dialog.getByText('records that will be truncated').waitFor()
+  // A recopy needs an export on the operator's machine.
+  strictEqual(await dialog.getByRole('checkbox', { name: /new mirror/ }).count(), 0)
   deepStrictEqual(await seriousFindings(page), [])
   await dialog.getByRole('textbox').fill('orders')
   await dialog.getByRole('button', { name: 'Restore', exact: true }).click()

@@ -138,13 +138,15 @@ test('a backfill shows its progress, history and rate limit, and its failure sho
   await page.getByRole('searchbox', { name: 'Search the mirrors of all links' }).fill('orders')
   await page.getByText('2 of 5 mirrors').waitFor()
   const found = await page.locator('.grid-row').getByRole('link').allInnerTexts()
-  deepStrictEqual(found, ['orders', 'west', 'orders.archive', 'archive'])
+  deepStrictEqual(found, ['orders.archive', 'archive', 'orders', 'west'])
   await page.locator('.grid-row', { hasText: 'orders.archive' }).getByText(limit).waitFor()
 
   await open('#/')
   await page.reload()
   const line = page.locator('.link-card', { hasText: 'archive' }).locator('.sparkline path').first()
   match((await line.getAttribute('d')) ?? '', /^M.+L/, 'the first rendering has earlier samples')
+  const chart = page.locator('.link-card', { hasText: 'archive' }).locator('.sparkline').first()
+  match((await chart.allInnerTexts()).join(), /^[1-9][\d,.]*k?\s+0\s+−[\d.]+ (s|min)\s+now$/)
   const cluster = page.locator('.remote', { hasText: fixture.source.bootstrap })
   deepStrictEqual(await cluster.locator('a strong').allInnerTexts(), ['archive', 'west'])
 
@@ -365,6 +367,14 @@ test('a mirror is failed over during an outage of its source, and only by its na
     .getByText(/^The link is not fetching from the source\./)
     .waitFor()
   await dialogOf(page).getByText('since last in sync with the source').waitFor()
+  const choices = dialogOf(page).getByRole('group', { name: 'Consumer groups resume from' })
+  await choices.getByRole('radio', { name: /unless it rewinds/, checked: true }).waitFor()
+  await choices.getByRole('radio', { name: /however old/ }).check()
+  const repeated = page.waitForRequest(
+    request => request.url().includes('validate_only=true') && /latest/.test(request.postData() ?? ''),
+  )
+  await choices.getByRole('radio', { name: /latest offsets/ }).check()
+  deepStrictEqual((await repeated).postDataJSON(), { mirror_topic_names: ['audit-log'], use_latest_offsets: true })
   const act = dialogOf(page).getByRole('button', { name: 'Fail over' })
   ok(await act.isDisabled())
   await dialogOf(page).getByRole('textbox').fill('audit')

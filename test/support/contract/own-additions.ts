@@ -55,6 +55,13 @@ export const failoverReport = item('KafkaFailoverReportData', {
   data: many(fields({ mirror_topic_name: filled, warnings: many(text) })),
 })
 
+export const recordBatches = item('KafkaRecordBatchesData', {
+  batches: text,
+  next_offset: whole,
+  log_start_offset: whole,
+  log_end_offset: whole,
+})
+
 export const historyList = listOf(
   'KafkaMirrorStateChangeList',
   item('KafkaMirrorStateChange', {

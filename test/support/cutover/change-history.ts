@@ -6,7 +6,7 @@ import { deepEqual, doesNotMatch, equal, ok } from 'node:assert/strict'
 import type { CutoverState } from '../../../src/link/api/cutover-api.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import type { AclBinding } from '../../../src/link/ports/index.ts'
-import { allowEveryone, denyWrites, markerOf } from '../../../src/link/tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites, markerOf } from '../../../src/link/ports/write-block-acls.ts'
 
 export interface CutoverStatus {
   readonly state: CutoverState

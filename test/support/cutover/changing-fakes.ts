@@ -5,7 +5,7 @@ import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../../../src
 import { commitAtSource, syncing } from '../../../src/link/fakes/groups-fixture.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import { type AclBinding, SourceError } from '../../../src/link/ports/index.ts'
-import { allowEveryone, denyWrites } from '../../../src/link/tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites } from '../../../src/link/ports/write-block-acls.ts'
 import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
 import { type ChangingSite, type CutoverStatus, denyReads } from './change-history.ts'
 

@@ -41,7 +41,7 @@ export const CLIENT_CONDITIONS: readonly Condition[] = [
     breaks: 'destination',
     detectionMs: 5000,
     // Only a controller can change topics, configs and ACLs, and so remove the write fence.
-    mayBlock: ['create', 'growth', 'promote', 'failover', 'cutover'],
+    mayBlock: ['create', 'growth', 'promote', 'failover', 'cutover', 'restore', 'reverse'],
     keepsMirroring: true,
     blocker: /controller/i,
   },

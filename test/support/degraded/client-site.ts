@@ -1,14 +1,17 @@
 /**
  * The site of client mode: two nodes without disks that have only the documented permissions, a destination with a
- * separate controller, and a source of one broker.
+ * separate controller, and a source of one broker with a third node. A bidirectional link connects the clusters.
  */
 import { ok, strictEqual } from 'node:assert/strict'
-import { APPLICATION_PERMISSIONS, clientNodeProperties, NODE_PERMISSIONS } from '../client-mode/client-fixture.ts'
+import { APPLICATION_PERMISSIONS, clientNodeProperties } from '../client-mode/client-fixture.ts'
+import { javaProperties } from '../clients/client-security.ts'
 import { eventually } from '../eventually.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
+import { authOf } from '../security/plain-cluster.ts'
 import { writeSecretKey } from '../security/secret-key-file.ts'
+import { CLIENT_PERMISSIONS } from '../switchback/region.ts'
 import { faultsOf, LINK, LINK_CONFIGS, NODE_IDS, type NodeId, openSite, type Site, startClusters } from './site.ts'
 
 interface ListedNode {
@@ -21,7 +24,7 @@ interface ListedNode {
 export const startClientSite = (): Promise<Site> => openSite(start)
 
 async function start(opened: Opened): Promise<Site> {
-  const permissions = [...NODE_PERMISSIONS, ...APPLICATION_PERMISSIONS]
+  const permissions = [...CLIENT_PERMISSIONS, ...APPLICATION_PERMISSIONS]
   const clusters = await startClusters(opened, {
     brokers: 3,
     properties: { 'transaction.state.log.replication.factor': '3' },
@@ -35,10 +38,22 @@ async function start(opened: Opened): Promise<Site> {
   }
   const startNode = (id: NodeId) =>
     LockstepNode.start({ clusterId: cluster.clusterId, host: paths.hostOf(String(id)), properties })
-  const [first, second] = await opened.all<[LockstepNode, LockstepNode]>([startNode(1001), startNode(1002)])
+  const ofSource = {
+    'destination.bootstrap.servers': source.bootstrap,
+    'lockstep.secret.key.file': await writeSecretKey(opened),
+    'rest.allow.anonymous': 'true',
+  }
+  const [first, second, sourceNode] = await opened.all<[LockstepNode, LockstepNode, LockstepNode]>([
+    startNode(1001),
+    startNode(1002),
+    LockstepNode.start({ clusterId: source.clusterId, host: paths.hostOf('source'), properties: ofSource }),
+  ])
   const nodes = { 1001: first, 1002: second }
-  const remote = { bootstrap: source.bootstrap, clusterId: source.clusterId, configs: LINK_CONFIGS }
-  await MirrorLink.create(first, LINK, remote)
+  for (const [node, { bootstrap, clusterId }, configs] of [
+    [first, source, LINK_CONFIGS],
+    [sourceNode, cluster, { ...LINK_CONFIGS, ...javaProperties(authOf('peer')) }],
+  ] as const)
+    await eventually(() => MirrorLink.createSide(node, LINK, { bootstrap, clusterId, configs }), { intervalMs: 500 })
 
   const listed = async (id: NodeId): Promise<ListedNode> => {
     const { data } = (await first.rest.call('GET', '/nodes')) as { data: ListedNode[] }
@@ -58,8 +73,9 @@ async function start(opened: Opened): Promise<Site> {
   }
   return {
     ...clusters,
-    ...faultsOf(clusters, nodes, []),
+    ...faultsOf(clusters, nodes, [sourceNode]),
     nodes,
+    sourceNode,
     roles: () => eventually(roles, { intervalMs: 500 }),
     listedId: id => atStart[id].node_id,
     close: () => opened.close(),

@@ -103,20 +103,20 @@ const assertWritableWith = (count: number) => async (cell: Cell) => {
   await assertSameRecords(cell, count)
 }
 
-function remoteNodeOf({ sourceNode }: Site): LockstepNode {
-  ok(sourceNode, 'the link is not bidirectional')
-  return sourceNode
-}
-
-/** The topic begins here, is failed over to the other cluster, and then gets different records on both. */
-async function diverge({ site, topic }: Cell): Promise<void> {
-  const remote = MirrorLink.of(remoteNodeOf(site), LINK)
+/** The topic begins here, and is failed over to the other cluster, where it gets more records. */
+async function failOverToRemote({ site, topic }: Cell): Promise<void> {
+  const remote = MirrorLink.of(site.sourceNode, LINK)
   await site.here.createTopic(topic, { partitions: PARTITIONS, replicationFactor: 3 })
   await write(site.here, topic)
   await eventually(() => remote.mirror(topic), { intervalMs: 500 })
   await eventually(async () => deepStrictEqual(await highWatermarks(site.there, topic), [50, 50]), { intervalMs: 500 })
   await remote.failOver([topic])
-  await Promise.all([write(site.here, topic, { count: 40 }), write(site.there, topic, { count: 10 })])
+  await write(site.there, topic, { count: 10 })
+}
+
+async function diverge(cell: Cell): Promise<void> {
+  await failOverToRemote(cell)
+  await write(cell.site.here, cell.topic, { count: 40 })
 }
 
 /** The producers write to the mirror from before the condition until the site is healed. */
@@ -212,7 +212,7 @@ export const OPERATIONS = {
     waits: true,
     async assertEffect(cell) {
       await assertStopped(cell)
-      await assertStatus(remoteNodeOf(cell.site), cell.topic, 'ACTIVE')
+      await assertStatus(cell.site.sourceNode, cell.topic, 'ACTIVE')
     },
     assertData: assertWritableWith(100),
   },
@@ -260,8 +260,6 @@ async function createMirrorWithGaps(cell: Cell): Promise<void> {
   await eventually(() => assertOnBrokers(cell), { intervalMs: 500 })
 }
 
-const NO_TAKEOVER = /cannot truncate a topic.*promote or fail over, then delete the outdated topic/s
-
 const REFUSED_FORWARDING: Operation = {
   prepare: createMirror,
   command: () => `link update ${LINK} --config ${FORWARDING_KEY}=true`,
@@ -277,23 +275,9 @@ export const CLIENT_OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   restart: { ...OPERATIONS.restart, prepare: createMirrorWithGaps },
   'forwarded-cutover': REFUSED_FORWARDING,
   'forwarded-failover': REFUSED_FORWARDING,
-  restore: {
-    async prepare(cell) {
-      await createMirror(cell)
-      await MirrorLink.of(cell.node, LINK).failOver([cell.topic])
-    },
-    command: OPERATIONS.restore.command,
-    hasDryRun: true,
-    refusal: NO_TAKEOVER,
-    assertEffect: assertStopped,
-  },
-  reverse: {
-    prepare: createMirror,
-    command: OPERATIONS.reverse.command,
-    hasDryRun: true,
-    refusal: NO_TAKEOVER,
-    assertEffect: assertActive,
-  },
+  // A client cannot truncate, so the topic has no records of its own.
+  restore: { ...OPERATIONS.restore, prepare: failOverToRemote },
+  reverse: { ...OPERATIONS.reverse, prepare: createMirrorWithGaps },
   drain: {
     prepare: createMirror,
     command: OPERATIONS.drain.command,

@@ -32,8 +32,8 @@ export interface Site {
   readonly cluster: KafkaCluster
   readonly source: KafkaCluster
   readonly nodes: Readonly<Record<NodeId, LockstepNode>>
-  /** The other side of the link, if that is bidirectional. */
-  readonly sourceNode?: LockstepNode
+  /** The other side of the bidirectional link. */
+  readonly sourceNode: LockstepNode
   /** The destination, through a Java client that is a super user. */
   readonly here: TopicSide
   /** The destination, through a Java client that the write fence keeps out. */

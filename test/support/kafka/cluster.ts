@@ -22,10 +22,14 @@ export interface ClusterOptions {
   readonly brokers?: 'combined' | { readonly combined: number; readonly more?: number } | number
   /** Separate controllers, node ids 100…; default 1. Without effect for combined nodes. */
   readonly controllers?: number
+  /** The id of the first separate controller. Default: 100. */
+  readonly firstControllerId?: number
   /** Of separate brokers, by ascending node id; default: none. */
   readonly racks?: readonly string[]
   /** Extra or changed properties of every node. */
   readonly properties?: Readonly<Record<string, string>>
+  /** Properties that every cluster has otherwise, and that keep Kafka's default here. */
+  readonly unset?: readonly string[]
   /** Of single brokers, by ascending node id. */
   readonly brokerProperties?: readonly Readonly<Record<string, string>>[]
   /** Leaves out `siteDefaults`, for suites that compare Kafka's responses with those of a standalone node. */
@@ -153,8 +157,10 @@ async function planCluster({
   host = loopback,
   brokers = 'combined',
   controllers = 1,
+  firstControllerId = 100,
   racks = [],
   properties = {},
+  unset = [],
   brokerProperties = [],
   kafkaDefaults = false,
   listeners: further = {},
@@ -185,10 +191,11 @@ async function planCluster({
   const announcedPorts = late ? latePorts : controllerPorts
   const controllerHost = combined || late ? loopback : host
   const voters = announcedPorts.map(
-    (port, index) => `${(combined ? 1 : 100) + index}@${controllerHost.address}:${port}`,
+    (port, index) => `${(combined ? 1 : firstControllerId) + index}@${controllerHost.address}:${port}`,
   )
   const quorumPlan = planQuorum(quorum, voters)
-  const shared = { ...quickAndQuiet(brokerCount), ...quorumPlan.properties }
+  const usual = Object.entries(quickAndQuiet(brokerCount)).filter(([name]) => !unset.includes(name))
+  const shared = { ...Object.fromEntries(usual), ...quorumPlan.properties }
   const brokerPorts = ports.slice(controllerCount, controllerCount + brokerCount)
   const morePorts = ports.slice(controllerCount + brokerCount)
   const brokerNodes = brokerPorts.map((port, index): NodePlan => {
@@ -214,7 +221,7 @@ async function planCluster({
   })
   const controllerNodes = controllerPorts.map((port, index) =>
     // Brokers fetch from the address that the leader advertises.
-    controllerNode(100 + index, port, {
+    controllerNode(firstControllerId + index, port, {
       listeners: `CONTROLLER://${controllerHost.address}:${port}`,
       ...shared,
       ...(late && { 'advertised.listeners': `CONTROLLER://127.0.0.1:${latePorts[index]}` }),

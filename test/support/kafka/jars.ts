@@ -11,6 +11,9 @@ export type KafkaVersion = `${number}.${number}.${number}`
 /** The release that the protocol tables are generated from. */
 export const NEWEST_KAFKA: KafkaVersion = '4.4.0'
 
+/** The release that the tables of the API versions that Kafka 4 has removed are generated from. */
+export const LAST_KAFKA_3: KafkaVersion = '3.9.2'
+
 /** Throws on a malformed version, so that a typing error cannot silently test the default version. */
 export function parseKafkaVersion(text: string): KafkaVersion {
   if (!/^\d+\.\d+\.\d+$/.test(text)) throw new Error(`"${text}" is not a Kafka version such as ${NEWEST_KAFKA}`)

@@ -3,6 +3,7 @@ import { ok } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseManifests } from '../../../scripts/chart/helm.ts'
+import { parseProperties } from '../../../src/core/properties.ts'
 import { repositoryRoot } from '../cache.ts'
 
 export type Strings = Readonly<Record<string, string>>
@@ -21,6 +22,7 @@ export interface Workload {
     readonly metadata?: { readonly labels: Strings; readonly annotations: Strings }
     readonly spec: {
       readonly terminationGracePeriodSeconds?: number
+      readonly automountServiceAccountToken?: boolean
       readonly affinity?: object
       readonly containers: readonly [Container]
       readonly volumes: readonly Volume[]
@@ -75,6 +77,11 @@ export function find(manifests: readonly Manifest[], kind: string, name?: string
 
 export const workloadOf = (manifests: readonly Manifest[], kind = 'StatefulSet'): Workload =>
   find(manifests, kind).spec as Workload
+
+export function nodePropertyOf(manifests: readonly Manifest[], name: string): string | undefined {
+  const properties = parseProperties(find(manifests, 'ConfigMap', 'lockstep').data?.['server.properties'] ?? '')
+  return properties.find(property => property.name === name)?.value
+}
 
 /** A file of deploy/kubernetes. */
 export const releasedManifests = (name: string): Manifest[] =>

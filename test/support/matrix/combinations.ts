@@ -21,6 +21,8 @@ export interface MatrixSuite {
    * `from Kafka VERSION`.
    */
   readonly isExhaustive?: true
+  /** It runs once with each version, shape and security of the destination. The source rotates. */
+  readonly isPerCluster?: true
   /** Replaces the node's usual disk limit. */
   readonly localBytes?: number
   /** Why it has nothing to say about such clusters; undefined = it has. */
@@ -69,6 +71,7 @@ export const matrixSuites: readonly MatrixSuite[] = [
   // With the usual limit, the copy can be slower than the throttle that it tests.
   { name: 'link-settings', localBytes: 1024 * 1024 },
   { name: 'share-group-sync', unfit: withoutShareGroups },
+  { name: 'plan-shapes', isPerCluster: true },
 ]
 
 /** Picks one combination per destination. The choice rotates with `turn`, so that any two values meet in some suite. */
@@ -84,6 +87,9 @@ function sample(combinations: readonly Combination[], turn: number): Combination
   })
 }
 
+export const clusterOf = ({ destination, shape, security }: Combination): string =>
+  `${destination} ${shape} ${security}`
+
 /** Every suite runs once before any runs again, so that an interrupted plan still covers most. */
 export function plannedRuns({
   isFull,
@@ -95,9 +101,12 @@ export function plannedRuns({
   const all = combinationsOf(versions)
   const runsBySuite = matrixSuites.map((suite, turn): PlannedRun[] => {
     const fit = all.filter(combination => suite.unfit?.(combination) === undefined)
-    if (!suite.isExhaustive) return (isFull ? fit : sample(fit, turn)).map(each => ({ suite, combinations: [each] }))
-    const byCluster = Map.groupBy(fit, ({ destination, shape, security }) => `${destination} ${shape} ${security}`)
-    return [...byCluster.values()].map(combinations => ({ suite, combinations }))
+    const byCluster = [...Map.groupBy(fit, clusterOf).values()]
+    if (suite.isExhaustive) return byCluster.map(combinations => ({ suite, combinations }))
+    const chosen = suite.isPerCluster
+      ? byCluster.flatMap((ofCluster, index) => ofCluster[index % ofCluster.length] ?? [])
+      : sample(fit, turn)
+    return (isFull ? fit : chosen).map(each => ({ suite, combinations: [each] }))
   })
   return all.flatMap((_, round) => runsBySuite.flatMap(runs => runs[round] ?? []))
 }

@@ -34,6 +34,8 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
     'src/link/remote/',
     'src/destination/joined/topic-takeover',
   ],
+  'failback/client-switchback': [...CLIENT_MODE, 'src/link/operations/restore/', 'src/link/tasks/reversal/'],
+  'failback/tail-produce': ['src/tail-produce/', 'src/cli/commands/tail/'],
   'failover/': [
     'src/link/operations/cutover/',
     'src/link/operations/stop/',
@@ -48,7 +50,17 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
   'joined/': [...JOINED, 'src/replica/'],
   'joined/joined-cordon': ['src/controller/joined/cordon', 'src/controller/joined/placement/'],
   'joined/joined-demo': ['src/demo/'],
+  'joined/joined-old-clients': ['src/broker/joined/', 'src/protocol/old-messages/'],
   'joined/joined-placement': ['src/controller/joined/placement/', 'src/metadata/placement/'],
+  'joined/mutation-quota': [
+    'src/network/mutation-quota',
+    'src/client/topic-requests',
+    'src/controller/joined/joined-controller',
+    'src/destination/client/topic-admin',
+    'src/destination/client/members/remote-topic',
+    'src/link/operations/mirrors/creat',
+    'src/link/operations/mirrors/unfinished-creations',
+  ],
   'mirroring/': ['src/source/', 'src/link/', 'src/destination/'],
   'security/': ['src/network/', 'src/node/security/', 'src/metadata/acl', 'src/metadata/authoriz'],
   'sources/': ['src/source/', 'src/link/mirror/', 'src/client/'],
@@ -73,7 +85,7 @@ export const WATCHED_PATHS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The time that these suites may add to a run, if they ran one after the other. */
-export const CHANGED_SECONDS_MAX = 480
+export const CHANGED_SECONDS_MAX = 240
 
 export function watchedPathsOf(name: string): readonly string[] {
   const [prefix = ''] = Object.keys(WATCHED_PATHS)

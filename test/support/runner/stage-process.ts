@@ -17,10 +17,14 @@ export interface StageResult {
   /** Without the summary. */
   readonly output: string
   readonly counts: Record<string, number>
+  /** The names of the tests that have passed. */
+  readonly passed: readonly string[]
 }
 
 export const SUMMARY_LABEL = `(${Object.keys(SUMMARY).join('|')}|duration_ms)`
 const SUMMARY_LINE = new RegExp(`^ℹ ${SUMMARY_LABEL} (\\d+)\\n`, 'gm')
+/** A skipped or unfinished test has a remark after its time. */
+const PASSED_LINE = /^ *✔ (.*) \([\d.]+ms\)$/gm
 
 /** A process that fails without a failed test, as after a crash, counts as one failure. */
 export async function runStageProcess(args: readonly string[]): Promise<StageResult> {
@@ -32,5 +36,6 @@ export async function runStageProcess(args: readonly string[]): Promise<StageRes
   const printed = new Map(Array.from(text.matchAll(SUMMARY_LINE), ([, label, count]) => [label, Number(count)]))
   const counts = Object.fromEntries(Object.entries(SUMMARY).map(([label, key]) => [key, printed.get(label) ?? 0]))
   if (status !== 0 && !counts['failed'] && !counts['cancelled']) counts['failed'] = 1
-  return { output: text.replace(SUMMARY_LINE, ''), counts }
+  const passed = Array.from(text.matchAll(PASSED_LINE), ([, name = '']) => name)
+  return { output: text.replace(SUMMARY_LINE, ''), counts, passed }
 }

@@ -108,7 +108,7 @@ async function removeAll({ rest }: LockstepNode): Promise<void> {
   await eventually(async () => deepStrictEqual(await topicsLeft(), []))
 }
 
-function startCluster(
+export function startCluster(
   { version, shape = '1+2' }: DestinationPlan,
   secured: SecuredDestination | undefined,
   properties: Readonly<Record<string, string>>,

@@ -248,7 +248,7 @@ async function streamsMember(links: GroupLink): Promise<void> {
   await commit(site.there, groupId, { 'moving-in-0': 6 })
   await links.shows(groupId, /^IN_USE: .*client "suite"/)
   match(await links.dryRun('promote', 'moving-in'), /"groups_in_use":\["moving-streams"\]/)
-  if (site.mode === 'client')
+  if (site.mode !== 'standalone')
     match(
       JSON.stringify(await site.node.rest.call('GET', `/consumer-groups/${groupId}/consumers`)),
       /"client_id":"suite"/,

@@ -63,6 +63,11 @@ export class Checks {
     this.#progress = new ProgressWatch(fixture)
     this.cutovers = new CutoverWatch(fixture)
     this.producers = new Producers(fixture, this.cutovers)
+    const { onChange } = fixture.witness
+    fixture.witness.onChange = change => {
+      if (change.kind === 'mirror') promises.onMirror(change.record.mirrorTopic, change.record.topicId)
+      onChange(change)
+    }
   }
 
   async afterStep(): Promise<void> {

@@ -6,6 +6,8 @@ import { SimulatedWorld } from './world.ts'
 
 export class SimulationFixture extends SimulatedWorld {
   readonly nodes = new SimulatedNodes(this)
+  /** The names of the topics that the operator has deleted at the destination. */
+  readonly deletedMirrors = new Set<string>()
   /** The requests that have no response yet. */
   readonly #requests = new Set<{ readonly text: string; readonly process: SimulatedProcess }>()
 

@@ -9,7 +9,10 @@ import type { Simulator } from './simulator.ts'
 
 export interface Histories {
   readonly count: number
-  /** Seeds that once found a fault. They lose that history when the simulator changes, so a fault needs a test too. */
+  /**
+   * Seeds that once found a fault, or that reach a rare count of `exercises`. They lose that history when the simulator
+   * changes, so a fault needs a test too.
+   */
   readonly kept?: readonly number[]
   /** The counts that must be above 0 after all histories. */
   readonly exercises: readonly string[]

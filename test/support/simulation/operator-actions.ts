@@ -80,6 +80,7 @@ export const operatorActions: readonly Action[] = [
       const topic = fixture.pick(sourceTopicNames) ?? 'orders'
       promises.recordRequest(topic, 'delete')
       fixture.note(`mirror topic ${topic} deleted`)
+      fixture.deletedMirrors.add(topic)
       fixture.cluster.deleteTopic(topic)
     },
   },

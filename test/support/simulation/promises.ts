@@ -27,6 +27,7 @@ export class Promises {
   /** Verbs so far, by mirror: an answer counts only while no other verb was asked for after it. */
   readonly #open = new Set<{
     readonly topic: string
+    readonly action: string
     readonly requested: number
     readonly process: { readonly killed: boolean }
   }>()
@@ -48,8 +49,17 @@ export class Promises {
     }
     const count = (this.#requested.get(topic) ?? 0) + 1
     this.#requested.set(topic, count)
-    if (process) this.#open.add({ topic, requested: count, process })
+    if (process) this.#open.add({ topic, action, requested: count, process })
     return count
+  }
+
+  /** A request names a topic, so it also applies to a mirror that is created while the request is in flight. */
+  onMirror(topic: string, topicId: Uuid): void {
+    for (const open of this.#open) {
+      if (open.topic !== topic || open.process.killed) continue
+      if (open.action === 'failover') this.failingOver.add(topicId)
+      if (open.action === 'promote') this.promoting.add(topicId)
+    }
   }
 
   /** It was answered, whatever the answer was. */

@@ -1,6 +1,7 @@
 /**
  * Judges a failover as an application would. Any record that the source had before a commit may be the output of the
- * committed input. A group may therefore skip an input only if the mirrors have all records from before such a commit.
+ * committed input. A group may therefore skip an input only if the mirrors have all records from before such a commit,
+ * or if a warning names the group.
  */
 
 import { textsOf } from '../../../src/core/warnings.ts'
@@ -10,8 +11,8 @@ import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
 import type { SimulationFixture } from './fixture.ts'
-import { linkOf, progressTopic } from './link-names.ts'
-import type { CommitModel } from './source-model.ts'
+import { excludedTopic, type LinkName, linkOf, progressTopic } from './link-names.ts'
+import type { CommitModel, SourceTopicModel } from './source-model.ts'
 
 /** The last failover request for each topic of a history. */
 const lastRequests = new WeakMap<SimulationFixture, Map<string, { isShared: boolean }>>()
@@ -33,43 +34,68 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
     const link = witness.durable.linkByName(linkOf(topic))
     return link && witness.durable.mirror(link.linkId, topic)
   }
+  const wasMirroring = new Set(
+    topics.filter(topic => recordOf(topic)?.state !== 'STOPPED' && !recordOf(topic)?.stopping),
+  )
   return (rows: readonly AlterMirrorRow[]): void => {
     const stopped = rows.filter(({ errorCode }) => errorCode === null)
     const records = stopped.flatMap(({ mirrorTopicName }) => recordOf(mirrorTopicName) ?? [])
     if (request.isShared || records.some(({ state }) => state !== 'STOPPED')) return
     // A progress topic is held back on purpose, so it does not count as output.
     const outputs = records.filter(({ mirrorTopic }) => !fixture.has('progress') || mirrorTopic !== progressTopic)
-    for (const { mirrorTopicName, groupOffsets = [], warnings = [] } of stopped) {
+    const unmirrored = unmirroredTopics(fixture, linkOf(topics[0] ?? ''))
+    for (const { mirrorTopicName, warnings = [] } of stopped) {
       const record = recordOf(mirrorTopicName)
-      if (textsOf(warnings).some(text => /may be missing|could not be lowered/.test(text)))
-        fixture.count('declaredLosses')
-      else if (record)
-        for (const { group, repeatedRecords } of groupOffsets)
-          if (typeof repeatedRecords === 'number' && isLeftToLink(fixture, group, requestedMs))
-            judgeGroup(fixture, { group, record, records: outputs })
+      const losses = textsOf(warnings).filter(text => /may be (missing|incomplete)|could not be lowered/.test(text))
+      for (const group of fixture.cluster.groups.keys())
+        if (losses.some(text => text.includes(group))) fixture.count('declaredLosses')
+        else if (record && wasMirroring.has(mirrorTopicName) && isSteady(fixture, group, requestedMs))
+          judgeGroup(fixture, { group, record, records: outputs, unmirrored })
     }
   }
 }
 
-function isLeftToLink({ cluster }: SimulationFixture, group: string, sinceMs: number): boolean {
-  if (cluster.groups.get(group)?.hasMembers || (cluster.membersChangedMs.get(group) ?? -1) >= sinceMs) return false
-  return !cluster.lateCommits.some(late => late.group === group)
+/** The source topics that the link selects, and of which the destination has never had a record. */
+function unmirroredTopics(fixture: SimulationFixture, link: LinkName): SourceTopicModel[] {
+  return [...fixture.east.topics.values()].filter(
+    ({ name, wasDenied }) =>
+      link === 'east' &&
+      name.startsWith('auto-') &&
+      name !== excludedTopic &&
+      !wasDenied &&
+      !fixture.deletedMirrors.has(name) &&
+      !fixture.cluster.topicNamed(name),
+  )
 }
 
-function judgeGroup(
-  fixture: SimulationFixture,
-  { group, record, records }: { group: string; record: MirrorRecord; records: readonly MirrorRecord[] },
-): void {
+/** A group whose members come or go during the failover is the operator's race. */
+function isSteady({ cluster }: SimulationFixture, group: string, sinceMs: number): boolean {
+  return (
+    (cluster.membersChangedMs.get(group) ?? -1) < sinceMs && !cluster.lateCommits.some(late => late.group === group)
+  )
+}
+
+interface Judged {
+  readonly group: string
+  readonly record: MirrorRecord
+  readonly records: readonly MirrorRecord[]
+  readonly unmirrored: readonly SourceTopicModel[]
+}
+
+function judgeGroup(fixture: SimulationFixture, { group, record, records, unmirrored }: Judged): void {
   const { cluster, witness } = fixture
   const model = fixture.modelOf(record.sourceClusterId)
   for (const [partition, log] of fixture.logsOf(record).entries()) {
     const place = placeText({ topic: record.mirrorTopic, partition })
     const here = cluster.groups.get(group)?.offsets.get(place)?.offset
+    // An offset that a client has chosen here says nothing about the source's output.
     if (here === undefined || cluster.isCommittedByClient(group, place)) continue
     const commits = model.commits.get(`${group} ${place}`) ?? []
+    const isCovered = (commit: CommitModel) =>
+      records.every(each => hasOutput(fixture, each, commit)) &&
+      unmirrored.every(({ partitions }) => partitions.every(each => !commit.ends.get(each)?.offset))
     const maySkipTo = (offset: number) =>
-      offset <= log.logStartOffset ||
-      commits.some(commit => commit.offset >= offset && records.every(each => hasOutput(fixture, each, commit)))
+      offset <= log.logStartOffset || commits.some(commit => commit.offset >= offset && isCovered(commit))
     // A stop moves a group past its markers, which skips no input.
     const stopOffset = record.stopPoints.find(point => point.partition === partition)?.stopOffset ?? here
     const passesRecords = log.batches.some(
@@ -79,7 +105,7 @@ function judgeGroup(
       maySkipTo(passesRecords ? here : Math.min(here, stopOffset)),
       () => `group ${group} resumes at ${here} in ${place}, ahead of its output`,
     )
-    fixture.count('recoveredGroups')
+    fixture.count(cluster.groups.get(group)?.hasMembers ? 'judgedLiveGroups' : 'recoveredGroups')
     // The control: the latest commit would have skipped inputs without output.
     if (!maySkipTo(Math.min(commits.at(-1)?.offset ?? 0, log.logEndOffset))) fixture.count('savedOutputs')
   }

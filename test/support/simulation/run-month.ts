@@ -36,7 +36,8 @@ function createMirror(topic: string): void {
 
 /** A source topic lives for two days and an ACL for one. One mirror is cut over, deleted and created again. */
 async function runDay(day: number): Promise<void> {
-  fixture.createSourceTopic(`auto-day-${day}`)
+  // With a random partition count, two days could not be compared.
+  fixture.createSourceTopic(`auto-day-${day}`, 2)
   east.delete(`auto-day-${day - 2}`)
   cluster.deleteTopic(`auto-day-${day - 3}`)
   const resource = { resourceType: 2, resourceName: 'audit', patternType: 3 }

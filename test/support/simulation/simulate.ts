@@ -3,6 +3,7 @@
  * checks.
  */
 import { actAtRandom, restartEnded } from './actions.ts'
+import { checkBystander } from './bystander.ts'
 import { Checks } from './checks.ts'
 import { unblockMirrored } from './cutovers.ts'
 import { SimulationFixture } from './fixture.ts'
@@ -70,6 +71,7 @@ async function run(fixture: SimulationFixture, promises: Promises, checks: Check
   }
   await heal(fixture, promises, checks)
   await checks.atEnd()
+  await checkBystander(fixture, promises)
   for (const source of fixture.sources) source.wake()
   await stopped(fixture)
 }

@@ -172,6 +172,7 @@ class SimulatedSourceCluster implements SourceCluster {
       return new Map(topics.map(topic => [topic, endsOf(topic)]))
     },
     lastTimestamps: async () => new Map(),
+    unfinishedTransactions: async () => [],
     ownUserNames: async () => [],
     scramUsers: async () => new Map(),
     clientQuotas: async () => [],

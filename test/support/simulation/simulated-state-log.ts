@@ -109,6 +109,7 @@ export class SharedStateLog extends SimulatedStateLog {
         this.#listeners.add(listener)
         return () => this.#listeners.delete(listener)
       },
+      caughtUp: () => this.leadership.reached(topic.records.length),
       reached: async position => {
         for (let polls = 0; this.position < position; polls++) {
           if (polls === 80) throw new Error('simulated: this node is behind')

@@ -6,7 +6,7 @@ import type { Clock } from '../../../src/core/clock.ts'
 import { randomUuid, type Uuid } from '../../../src/core/uuid.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import type { AclBinding, GroupOffset, SourceFailure } from '../../../src/link/ports/index.ts'
-import { denyWrites } from '../../../src/link/tasks/acls/write-block-acls.ts'
+import { denyWrites } from '../../../src/link/ports/write-block-acls.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { type Compaction, SourceLog } from './source-log.ts'
 

@@ -75,14 +75,14 @@ export class SimulatedWorld {
     return linkOf(topic) === 'east' ? this.east : this.source
   }
 
-  createSourceTopic(name: string): void {
+  createSourceTopic(name: string, partitions?: number): void {
     const { clock, random } = this
     const isCompacted = this.has('compaction') && random() < 0.8
     // Above 10 seconds, the mirror keeps checkpoints.
     const deleteRetentionMs = random() < 0.6 ? 1000 : 11_000
     this.modelOfTopic(name).create(
       name,
-      1 + this.below(2),
+      partitions ?? 1 + this.below(2),
       isCompacted ? { deleteRetentionMs, clock, random } : undefined,
     )
     this.note(`source topic ${name} created${isCompacted ? `, with delete.retention.ms=${deleteRetentionMs}` : ''}`)

@@ -16,6 +16,10 @@ metadata:
 spec:
   # A joined node hands over its leaderships before it stops.
   terminationGracePeriodSeconds: {{ $joined | ternary 60 30 }}
+  {{- /* A node never calls the Kubernetes API, but OAuth or an injected sidecar may use the account's token. */}}
+  {{- if not (or $values.serviceAccountName (list $values.config $values.links $values.env | toJson | contains "/run/secrets")) }}
+  automountServiceAccountToken: false
+  {{- end }}
   {{- include "lockstep.podSettings" . | nindent 2 }}
   {{- range $name := list "serviceAccountName" "priorityClassName" "topologySpreadConstraints" }}
   {{- with get $values $name }}

@@ -82,7 +82,7 @@ lockstep.bootstrap.scram.users: SCRAM-SHA-256={{ $user }};SCRAM-SHA-512={{ $user
 process.roles: broker
 cluster.id: {{ quote .Values.joined.clusterId }}
 controller.quorum.bootstrap.servers: {{ join "," .Values.joined.controllers | quote }}
-{{- with int64 .Values.joined.localMaxBytes }}
+{{- with int64 (include "lockstep.localMaxBytes" .) }}
 lockstep.log.local.max.bytes: {{ quote . }}
 {{- end }}
 {{- with .Values.joined.controllerListener }}

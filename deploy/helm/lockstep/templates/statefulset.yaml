@@ -17,6 +17,7 @@ spec:
   template:
     {{- include "lockstep.pod" . | nindent 4 }}
   {{- if ne .Values.mode "client" }}
+  {{- include "lockstep.checkStorage" . }}
   # Kubernetes refuses to change these, so they carry no labels.
   volumeClaimTemplates:
     - metadata:

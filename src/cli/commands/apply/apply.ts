@@ -5,8 +5,10 @@ import { printableLine } from '../../../core/printable.ts'
 import { readStdin } from '../../argument-file.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { EXIT, PartlyFailed } from '../../failure.ts'
+import { filterText } from '../../filter-text.ts'
 import { lengthOfTime } from '../../number-option.ts'
 import { printReport } from '../../output.ts'
+import { wrapText } from '../../text-width.ts'
 import { counted } from '../../words.ts'
 import { execute } from './execute.ts'
 import { problemList, readLinksFiles } from './links-file.ts'
@@ -50,13 +52,26 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
     throw new Error(problemList('the file cannot be applied, and nothing was changed:', blockers))
 
   if (context.format === 'human')
-    for (const line of changes.flatMap(linesOf)) context.terminal.out(`${printableLine(line)}\n`)
+    for (const change of changes)
+      context.terminal.out(
+        `${linesOf(change, context.terminal.outIsScreen ? context.terminal.columns() : undefined).join('\n')}\n`,
+      )
   if (!isDry) await execute(context.admin, plans, timeoutMs)
   const failures = plans.flatMap(plan => plan.failures)
+  const previewCodes = new Map(
+    plans.flatMap(({ previews }) =>
+      (previews?.mirror_previews ?? []).map(
+        (text, index) => [text, previews?.mirror_preview_codes?.[index] ?? ''] as const,
+      ),
+    ),
+  )
+  const codes = new Map([...previewCodes, ...plans.flatMap(plan => plan.linkCodes ?? [])])
+  const warnings = [...new Set([...previewCodes.keys(), ...plans.flatMap(plan => plan.warnings)]), ...unconfirmed]
   printReport(context, {
     lines: failures.length > 0 && !isDry ? [] : [summaryOf(changes.length, isDry)],
     data: { dry_run: isDry, changes, failures },
-    warnings: [...new Set(plans.flatMap(plan => plan.warnings)), ...unconfirmed],
+    warnings,
+    codes: warnings.map(text => codes.get(text) ?? ''),
   })
   if (failures.length > 0) throw new PartlyFailed(problemList('the cluster does not match the file:', failures))
   return options.check && changes.length > 0 ? EXIT.partly : EXIT.ok
@@ -94,15 +109,25 @@ function titleOf({ action, link_name: link, mirror_topic_name: topic }: Change):
   )
 }
 
-function linesOf(change: Change): string[] {
+/** Without `columns`, the lines go to a script, which gets filters as JSON. */
+function linesOf(change: Change, columns: number | undefined): string[] {
   const sign = change.action === 'create' ? '+' : change.action === 'delete' ? '-' : '~'
-  return [
-    `${sign} ${titleOf(change)}`,
-    ...change.configs.flatMap(({ name, from, to }) => [
-      ...(from === null ? [] : [`    - ${name}=${from}`]),
-      ...(to === null ? [] : [`    + ${name}=${to}`]),
-    ]),
-  ]
+  return [printableLine(`${sign} ${titleOf(change)}`), ...change.configs.flatMap(one => configLines(one, columns))]
+}
+
+const INDENT = ' '.repeat(8)
+
+function configLines({ name, from, to }: ConfigChange, columns: number | undefined): string[] {
+  const [before, after] = [from, to].map(value => (value === null ? undefined : filterText(name, value)))
+  const line = (sign: string, value: string | null, filters: string | undefined): string[] => {
+    if (value === null) return []
+    // Filters that differ only in their spelling would look unchanged.
+    if (columns === undefined || filters === undefined || before === after)
+      return [printableLine(`    ${sign} ${name}=${value}`)]
+    const text = wrapText(printableLine(`${name}: ${filters}`), Math.max(1, columns - INDENT.length))
+    return [`    ${sign} ${text.replaceAll('\n', `\n${INDENT}`)}`]
+  }
+  return [...line('-', from, before), ...line('+', to, after)]
 }
 
 function summaryOf(count: number, isDry: boolean): string {

@@ -8,6 +8,7 @@ import { nearestKey } from '../../../core/config-rows.ts'
 import { printableLine } from '../../../core/printable.ts'
 import type { PropertyOrigins } from '../../../core/property-origins.ts'
 import { readArgumentFile } from '../../argument-file.ts'
+import { FILTER_LISTS } from '../../filter-text.ts'
 import { UsageError } from '../../usage-error.ts'
 import { type Path, pastingProblems, readYaml, type YamlDocument, YamlError } from './yaml-reader.ts'
 
@@ -106,14 +107,6 @@ function documentsIn(text: string, file: string): YamlDocument[] {
     throw error
   }
 }
-
-/** The properties that take a mapping, and the key of their list of filters. */
-const FILTER_LISTS: ReadonlyMap<string, string> = new Map([
-  ['acl.filters', 'aclFilters'],
-  ['auto.create.mirror.topics.filters', 'topicFilters'],
-  ['consumer.offset.group.filters', 'groupFilters'],
-  ['schema.sync.subject.filters', 'subjectFilters'],
-])
 
 const plainList = (key: string): string => `"${key}" is a plain list, which belongs under "${FILTER_LISTS.get(key)}:"`
 

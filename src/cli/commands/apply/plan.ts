@@ -61,6 +61,10 @@ export interface LinkPlan {
   /** Failed mirrors and links, and mirrors that cannot be auto-created. They need an operator, but do not prevent other changes. */
   readonly failures: string[]
   readonly warnings: string[]
+  /** The node's previews of the new mirrors. */
+  previews?: Pick<CheckedDefinitionData, 'mirror_previews' | 'mirror_preview_codes'>
+  /** The codes of the warnings about the link's properties, by their text in `warnings`. */
+  linkCodes?: readonly (readonly [text: string, code: string])[]
 }
 
 /** A declared link as it is before the apply. */
@@ -203,7 +207,7 @@ async function checkDefinition(
   const checked = await admin.rest.post<CheckedDefinitionData>(`${linkPath(name)}/definition:check`, { body })
   plan.configs = checked.configs
   plan.problems.push(...added.flatMap((mirror, index) => located(mirror, checked.mirror_errors[index] ?? '')))
-  plan.warnings.push(...(checked.mirror_previews ?? []))
+  plan.previews = checked
   const { conflicting_topics: conflicts = [] } = checked
   if (conflicts === null)
     plan.warnings.push(`The source of link "${name}" could not be listed, so some topics may lack a mirror.`)
@@ -236,10 +240,13 @@ async function planLinkConfigs(
   plan.link = { action: existing ? 'update' : 'create', configs }
   const predecessor = freedPrefixes.get(prefixOf(plan))
   if (!existing && predecessor !== undefined) plan.predecessor = predecessor
-  const { warnings } = existing
+  const { warnings, warning_codes: codes = [] } = existing
     ? await admin.alterLinkConfigs(name, updatesOf(configs), { validateOnly: true })
     : await admin.createLink(name, { ...creationOf(plan), configs: withFreePrefix(plan), validateOnly: true })
-  plan.warnings.push(...warnings.flatMap(warning => located(plan.declared, warning)))
+  plan.linkCodes = warnings.flatMap((warning, index) =>
+    located(plan.declared, warning).map(text => [text, codes[index] ?? ''] as const),
+  )
+  plan.warnings.push(...plan.linkCodes.map(([text]) => text))
 }
 
 /** The node would refuse the prefix while the predecessor has it. */

@@ -1,5 +1,6 @@
 /** `lockstep context create`, `use`, `list` and `delete`. None of them needs a node. */
 import { resolve } from 'node:path'
+import { URL_SEPARATOR } from '../../../admin/rest-client.ts'
 import { readArgumentFile, readStdin } from '../../argument-file.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { GlobalOptions } from '../../context.ts'
@@ -39,7 +40,20 @@ export const createContext: CommandAction<CreateOptions> = async (context, [name
     cluster,
   }
   await saveContexts(context.env, { current: name, contexts: new Map(saved.contexts).set(name, settings) })
-  report(context, name, `Created context "${name}", which is now the current one.`)
+  report(context, name, `Created context "${name}", which is now the current one.`, cleartextWarnings(settings))
+}
+
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/
+
+function cleartextWarnings({ url, password }: { url: string; password: string | undefined }): string[] {
+  const exposed = url
+    .split(URL_SEPARATOR)
+    .filter(each => each.startsWith('http:') && !LOOPBACK.test(new URL(each).hostname))
+  if (password === undefined || exposed.length === 0) return []
+  return [
+    `Commands send the password unencrypted to ${exposed.join(', ')}. ` +
+      "Use https:// here and in the node's rest.listeners.",
+  ]
 }
 
 function existing(path: string | undefined): string | undefined {
@@ -82,10 +96,10 @@ export const deleteContext: CommandAction = async (context, [name = '']) => {
   printReport(context, { lines: [`Deleted context "${name}".`], data: { context: name } })
 }
 
-function report(context: Parameters<CommandAction>[0], name: string, line: string): void {
+function report(context: Parameters<CommandAction>[0], name: string, line: string, more: string[] = []): void {
   const overriding = ['LOCKSTEP_CONTEXT', 'LOCKSTEP_URL'].filter(variable => context.env[variable])
   const warnings = overriding.map(variable => `${variable} is set, and takes precedence over the current context.`)
-  printReport(context, { lines: [line], data: { context: name }, warnings })
+  printReport(context, { lines: [line], data: { context: name }, warnings: [...more, ...warnings] })
 }
 
 type Row = EndpointSettings & { readonly name: string; readonly isCurrent: boolean }

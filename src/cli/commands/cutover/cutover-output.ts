@@ -1,5 +1,7 @@
 /** Prints the readiness report and the result of a cutover. */
+
 import { durationText } from '../../../core/duration-text.ts'
+import { remedyCommands } from '../../../core/findings.ts'
 import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
 import { blockText, writableText } from '../../../rest/schemas/cutover-text.ts'
@@ -30,9 +32,7 @@ export function printReadiness(context: CommandContext, { kind: _, metadata: __,
     ],
     empty: '',
   })
-  const grants = report.checks
-    .flatMap(({ findings }) => findings)
-    .flatMap(({ status, commands = [] }) => (status === 'INFO' ? [] : commands))
+  const grants = remedyCommands(report.checks.flatMap(({ findings }) => findings))
   if (grants.length > 0) {
     printText(context.terminal, `\n${GRANTING}`)
     printCommands(context.terminal, grants, 'with --dry-run -o json')

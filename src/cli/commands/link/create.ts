@@ -1,6 +1,7 @@
 /** `lockstep link create` */
 import type { CommandAction } from '../../command-row.ts'
 import { locating } from '../../config-option.ts'
+import { filterText } from '../../filter-text.ts'
 import { printReport } from '../../output.ts'
 import { type LinkOptions, linkRequest, printable } from './link-request.ts'
 
@@ -18,7 +19,10 @@ export const createLink: CommandAction<Options> = async (context, [name = ''], o
   printReport(context, {
     lines: [
       `${isDry ? '[DRY RUN] ' : ''}Created cluster link "${name}" with configs:`,
-      ...shown.map(([key, value]) => `"${key}"="${value}"`),
+      ...shown.map(([key, value]) => {
+        const filters = context.terminal.outIsScreen ? filterText(key, value) : undefined
+        return filters === undefined ? `"${key}"="${value}"` : `"${key}": ${filters}`
+      }),
       ...(isDry ? ['[DRY RUN] Nothing was changed.'] : []),
     ],
     data: {
@@ -28,5 +32,6 @@ export const createLink: CommandAction<Options> = async (context, [name = ''], o
       configs: Object.fromEntries(shown),
     },
     warnings: report?.warnings,
+    codes: report?.warning_codes,
   })
 }

@@ -1,6 +1,7 @@
 /** `lockstep link describe` */
 
 import { durationText } from '../../../core/duration-text.ts'
+import { isProgress } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
 import { recoveryNotes } from '../../../rest/schemas/recovery-text.ts'
@@ -53,7 +54,9 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })
   printOne(context, { link, topic: undefined }, columns)
-  // The cutover has a row of its own.
-  const reasons = link.health_reasons?.filter(({ code }) => code !== 'CUTOVER_IN_PROGRESS')
+  // The cutover and the catch-up have rows of their own.
+  const reasons = link.health_reasons?.filter(
+    reason => reason.code !== 'CUTOVER_IN_PROGRESS' && !(catchUp && isProgress(reason, catchUp)),
+  )
   warnOfLinkProblems(context, reasons ? { ...link, health_reasons: reasons } : link)
 }

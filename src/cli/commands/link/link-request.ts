@@ -20,6 +20,7 @@ export interface LinkOptions extends ConfigOptions, SelectionOptions {
   readonly remoteBootstrapServer?: string
   readonly remoteApiKey?: string
   readonly remoteApiSecret?: string
+  readonly connectionFrom?: string
   readonly localApiKey?: string
   readonly localApiSecret?: string
 }
@@ -57,6 +58,7 @@ export function linkRequest(options: LinkOptions): {
     sourceClusterId: options.sourceCluster,
     destinationClusterId: options.destinationCluster,
     remoteClusterId: options.remoteCluster,
+    ...(options.connectionFrom !== undefined && { connectionFrom: options.connectionFrom }),
     configs: Object.fromEntries(configs),
   }
   return { configs, origins, request }

@@ -1,6 +1,6 @@
 /** `lockstep link list` */
 
-import { linkHealthOf } from '../../../rest/schemas/health-text.ts'
+import { isCatchingUp, linkHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -70,6 +70,12 @@ const HEALTH: Column<Row> = {
   optional: true,
 }
 
+const SCREEN_HEALTH: Column<Row> = {
+  ...HEALTH,
+  text: ({ link }) =>
+    isCatchingUp(link.health_reasons, link.catch_up) ? 'CATCHING UP' : (linkHealthOf(link).health ?? ''),
+}
+
 /** Each row gets a copy, because YAML would print a shared object as an alias. */
 const REASONS: Column<Row> = {
   heading: 'Reasons',
@@ -79,8 +85,8 @@ const REASONS: Column<Row> = {
 }
 
 /** People get the reasons as warnings. */
-export const healthColumns = ({ format }: CommandContext): Column<Row>[] =>
-  format === 'human' ? [HEALTH] : [HEALTH, REASONS]
+export const healthColumns = ({ format, terminal }: CommandContext): Column<Row>[] =>
+  format === 'human' ? [terminal.outIsScreen ? SCREEN_HEALTH : HEALTH] : [HEALTH, REASONS]
 
 export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (context, _args, options) => {
   const links = await context.admin.listLinks()

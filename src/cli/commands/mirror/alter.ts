@@ -1,5 +1,6 @@
 /** `lockstep mirror promote`, `failover` and the other mirror actions: confirm, run, print and optionally wait. */
 
+import type { AlterMirrorsOptions, TopicSelection } from '../../../admin/admin-client.ts'
 import {
   type MirrorAction,
   type MirrorActionOptions,
@@ -11,7 +12,7 @@ import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'
 import { lengthOfTime } from '../../number-option.ts'
-import { announceDryRun } from '../../output.ts'
+import { announceDryRun, printWarnings } from '../../output.ts'
 import { wrapText } from '../../text-width.ts'
 import { UsageError } from '../../usage-error.ts'
 import { dryRunWarnings } from '../mirror-warnings.ts'
@@ -19,13 +20,23 @@ import { isRefused, printAlterRows, refusalText } from './alter-rows.ts'
 import { printFailover } from './failover-report.ts'
 import { showsSummary } from './failover-summary.ts'
 import { PROMPTS } from './prompts.ts'
+import {
+  checkRecopyOptions,
+  type ExportedFile,
+  exportRecopies,
+  historyRefusal,
+  printRecopies,
+  printTailCommands,
+  type RecopyOptions,
+  warnOfUnrecorded,
+} from './recopy.ts'
 import { printRestoreRows } from './restore-rows.ts'
 import { waitUntil } from './wait.ts'
 
-interface Options extends MirrorActionOptions {
-  readonly link: string
+type Request = (more: AlterMirrorsOptions, selection?: TopicSelection) => Promise<AlterRow[]>
+
+interface Options extends MirrorActionOptions, RecopyOptions {
   readonly pattern?: string
-  readonly dryRun?: boolean
   readonly force?: boolean
   /** Empty for the default timeout. */
   readonly wait?: string
@@ -36,45 +47,83 @@ interface Options extends MirrorActionOptions {
 /** The command throws PartlyFailed if some topics were refused, and an Error if all were. */
 export function mirrorActionCommand(action: MirrorAction): CommandAction<Options> {
   return async (context, topics, options) => {
-    const { link, pattern, dryRun = false, force, wait } = options
+    const { link, pattern, dryRun = false, wait } = options
     const timeoutMs = wait === undefined ? undefined : lengthOfTime('--wait', wait || '5m')
     if (topics.length > 0 === (pattern !== undefined)) throw new UsageError('specify topic names or --pattern')
-    const request = (validateOnly: boolean, retryTimeoutMs?: number): Promise<AlterRow[]> =>
-      context.admin.alterMirrors(link, action, pattern === undefined ? topics : { pattern }, {
+    checkRecopyOptions(options)
+    const request: Request = (more, selection = pattern === undefined ? topics : { pattern }) =>
+      context.admin.alterMirrors(link, action, selection, {
         ...options,
-        validateOnly,
-        retryTimeoutMs,
+        ...more,
         onUnavailable: error => context.terminal.err(`Retrying: ${error.message}\n`),
       })
 
-    const prompt = PROMPTS[action]
-    if (prompt && !dryRun && !force && context.terminal.interactive) {
-      const preview = accepted(await request(true))
-      const warnings = new Set([
-        ...dryRunWarnings(preview).map(asSentence),
-        ...preview.flatMap(row => row.warnings ?? []),
-      ])
-      const impact = prompt(preview, options).filter(Boolean).join(' ')
-      const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
-      if (preview.length > 0) await confirm(context, false, async () => question)
-    }
+    const recopy = options.recopy && !dryRun ? await prepareRecopy(context, request, options) : undefined
+    if (!recopy && !dryRun) await confirmAction(context, action, options, () => request({ validateOnly: true }))
 
     const startMs = performance.now()
-    const rows = await request(dryRun, dryRun ? undefined : timeoutMs)
+    const sending = { validateOnly: dryRun, retryTimeoutMs: dryRun ? undefined : timeoutMs }
+    const fail = (error: unknown, result: readonly AlterRow[] = []): never => {
+      if (recopy) warnOfUnrecorded(context, recopy.preview, result)
+      throw error
+    }
+    const rows = await (recopy ? recopy.send(sending) : request(sending)).catch(fail)
+    const files = recopy?.files ?? []
     if (dryRun) announceDryRun(context)
-    if (action === 'truncate-and-restore') printRestoreRows(context, rows, options.includePartitions)
+    if (dryRun) printRecopies(context, rows)
+    if (action === 'truncate-and-restore')
+      printRestoreRows(context, rows, { byPartition: options.includePartitions, files })
     else if (action === 'failover') printFailover(context, rows, { ...options, isDry: dryRun })
     else printAlterRows(context, rows, dryRun)
+    const history = dryRun ? historyRefusal(rows, options) : undefined
+    if (history !== undefined) printWarnings(context, [`${history}.`])
+    printTailCommands(context, files)
     // The summary has the next step, and a line for each topic would push it off the screen.
     const isQuiet = action === 'failover' && showsSummary(context, options.details)
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
-      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet })
+      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet }).catch(error => fail(error, rows))
     if (mirrorActions[action].movesClients && !dryRun && names.length > 0 && !isQuiet)
       printNextStep(context, wait !== undefined)
     const refusal = refusalText(rows)
-    if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
+    if (refusal !== undefined) fail(names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal), rows)
   }
+}
+
+async function confirmAction(
+  context: CommandContext,
+  action: MirrorAction,
+  options: Options,
+  dryRun: () => Promise<AlterRow[]>,
+): Promise<void> {
+  const prompt = PROMPTS[action]
+  if (!prompt || options.force || !context.terminal.interactive) return
+  const preview = accepted(await dryRun())
+  const warnings = new Set([...dryRunWarnings(preview).map(asSentence), ...preview.flatMap(row => row.warnings ?? [])])
+  const impact = prompt(preview, options).filter(Boolean).join(' ')
+  const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
+  if (preview.length > 0) await confirm(context, false, async () => question)
+}
+
+/** Previews, confirms and exports. `send` names only the topics that the operator has seen accepted. */
+async function prepareRecopy(
+  context: CommandContext,
+  request: Request,
+  options: Options,
+): Promise<{ preview: AlterRow[]; files: ExportedFile[]; send: Request }> {
+  const preview = await request({ validateOnly: true })
+  printRecopies(context, preview)
+  const refusal = historyRefusal(preview, options)
+  if (refusal !== undefined) throw new Error(refusal)
+  await confirmAction(context, 'truncate-and-restore', options, async () => preview)
+  const files = await exportRecopies(context, preview, options)
+  const names = accepted(preview).map(row => row.mirror_topic_name)
+  const exported = files.map(({ range }) => range)
+  const send: Request = async more => [
+    ...(names.length > 0 ? await request({ ...more, exported }, names) : []),
+    ...preview.filter(isRefused),
+  ]
+  return { preview, files, send }
 }
 
 function printNextStep({ format, terminal }: CommandContext, hasWaited: boolean): void {

@@ -37,5 +37,6 @@ export const createMirror: CommandAction<Options> = async (context, [topic = '']
       ...(dryRun && { dry_run: true }),
     },
     warnings: report?.warnings,
+    codes: report?.warning_codes,
   })
 }

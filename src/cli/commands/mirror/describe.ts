@@ -1,8 +1,8 @@
 /** `lockstep mirror describe` */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { RETRIED_RECORDS } from '../../../core/mirror-actions.ts'
-import { mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../../core/mirror-actions.ts'
+import { isCatchingUp, mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { trafficText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -93,8 +93,9 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   const { health, reasons } = mirrorHealthOf(mirror)
   if (health !== undefined) {
     context.terminal.out('\n')
+    const isCopying = context.terminal.outIsScreen && isCatchingUp(reasons, mirror.catch_up)
     printFacts(context.terminal, [
-      ['Health', health],
+      ['Health', isCopying ? `${health} until it has caught up` : health],
       ...reasons.map(reason => [reason.code, reasonText(reason)] as const),
     ])
   }
@@ -110,7 +111,9 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
     const { records, checked_time_ms: checkedMs, partitions } = mirror.stranded
     note(
       `Warning: ${counted(records, 'record')} stranded at the source as of ${dateText(checkedMs)} UTC. ` +
-        'Move the remaining producers to this cluster, then copy these offsets:',
+        (mirror.stranded.both_stopped
+          ? `${CHOOSE_STANDBY}. Only the source has these offsets:`
+          : 'Move the remaining producers to this cluster, then copy these offsets:'),
     )
     for (const range of partitions)
       context.terminal.out(`  Partition ${range.partition}: ${range.start_offset} to ${range.end_offset - 1}\n`)

@@ -54,6 +54,5 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
   if (!details)
     return printFailoverSummary(context, rows, { headline, next: MOVE_CLIENTS, details: detailsCommand(link) })
   printText(context.terminal, `${headline}\n`)
-  // This command has no released shape, so a file gets the columns of a screen.
-  printDetails({ ...context, terminal: { ...context.terminal, outIsScreen: true } }, rows, false)
+  printDetails({ ...context, hasScreenColumns: true }, rows, false)
 }

@@ -1,14 +1,14 @@
 /** `lockstep mirror list` */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
+import { isCatchingUp, lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { recordRateText } from '../../../rest/schemas/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
 import { dateText, grouped, orUnknown } from '../../words.ts'
-import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
+import { warnOfCreations, warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 
 const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Link Name', key: 'link_name', value: mirror => mirror.link_name },
@@ -81,6 +81,7 @@ export const lagText = (mirror: MirrorData, lag: number | null | undefined, text
 function statusText(mirror: MirrorData): string {
   const { health, reasons } = mirrorHealthOf(mirror)
   const status = mirror.mirror_status
+  if (isCatchingUp(reasons, mirror.catch_up)) return `${status} (CATCHING UP)`
   return reasons.length === 0 || /FAILED|UNAVAILABLE/.test(status) ? status : `${status} (${health})`
 }
 
@@ -94,6 +95,7 @@ export const listMirrors: CommandAction<Options> = async (context, _args, { link
   printRows(context, data, { columns: columnsOf(context, data), empty: 'No mirror topics.' })
   warnOfMirrors(context, data)
   warnOfUnfenced(context, data)
+  if (context.format === 'human') await warnOfCreations(context, link)
 }
 
 function columnsOf({ format, terminal }: CommandContext, mirrors: readonly MirrorData[]): Column<MirrorData>[] {

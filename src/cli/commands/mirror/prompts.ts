@@ -47,7 +47,22 @@ const reverse: Prompt = (rows, { link }) => {
   ]
 }
 
-const restore: Prompt = (rows, { link, exportDivergent }) => {
+const restore: Prompt = (rows, options) => {
+  const replaced = rows.filter(row => row.recopy)
+  const others = rows.filter(row => !row.recopy)
+  const ofOthers =
+    replaced.length > 0 && others.every(row => row.messages_truncated === 0)
+      ? [`${counted(others.length, 'other topic')} will resume without a new copy.`]
+      : truncate(others, options)
+  return [...(replaced.length > 0 ? recopy(replaced, options) : []), ...(others.length > 0 ? ofOthers : [])]
+}
+
+const recopy: Prompt = (rows, { link }) => [
+  `After the export, ${counted(rows.length, 'topic')} will be deleted on this cluster and copied again by link "${link}".`,
+  'The other cluster has the only complete copy until the mirroring has caught up.',
+]
+
+const truncate: Prompt = (rows, { link, exportDivergent }) => {
   // The repair of a failed mirror always exports.
   const isRepair = rows.every(row => row.mirror_lags.some(lag => lag.partition_state === 'FAILED'))
   return [

@@ -3,6 +3,7 @@ import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
 import { isRefused } from './alter-rows.ts'
+import type { ExportedFile } from './recopy.ts'
 
 interface Row {
   readonly topic: string
@@ -26,22 +27,45 @@ const TRUNCATED_TO: Column<Row> = {
   value: row => row.truncatedTo,
 }
 
-export function printRestoreRows(context: CommandContext, rows: readonly AlterRow[], byPartition = false): void {
-  if (byPartition) printPartitions(context, rows)
-  else printTopics(context, rows)
+export function printRestoreRows(
+  context: CommandContext,
+  rows: readonly AlterRow[],
+  {
+    byPartition = false,
+    files,
+  }: { readonly byPartition?: boolean | undefined; readonly files: readonly ExportedFile[] },
+): void {
+  const more =
+    context.format !== 'human' && rows.some(row => row.recopy || files.length > 0) ? recopyColumns(rows, files) : []
+  if (byPartition) printPartitions(context, rows, more)
+  else printTopics(context, rows, more)
   if (context.format !== 'human') return
   for (const warning of new Set(rows.flatMap(row => row.warnings ?? []))) context.terminal.err(`${warning}\n`)
 }
 
-function printTopics(context: CommandContext, rows: readonly AlterRow[]): void {
+/** Each row gets a copy, because YAML would print a shared object as an alias. */
+function recopyColumns(rows: readonly AlterRow[], files: readonly ExportedFile[]): Column<Row>[] {
+  const recopies = new Map(rows.map(row => [row.mirror_topic_name, row.recopy]))
+  const byTopic = Map.groupBy(files, file => file.topic)
+  return [
+    { heading: 'Recopy', key: 'recopy', value: row => structuredClone(recopies.get(row.topic)) },
+    {
+      heading: 'Exported Files',
+      key: 'exported_files',
+      value: row => (byTopic.get(row.topic) ?? []).map(({ path }) => path),
+    },
+  ]
+}
+
+function printTopics(context: CommandContext, rows: readonly AlterRow[], more: readonly Column<Row>[]): void {
   printRows(
     context,
     rows.map(row => ({ ...sharedOf(row), partition: -1, truncatedTo: '', truncated: row.messages_truncated })),
-    { columns: [TOPIC, ...REST], empty: 'No topic matched.' },
+    { columns: [TOPIC, ...REST, ...more], empty: 'No topic matched.' },
   )
 }
 
-function printPartitions(context: CommandContext, result: readonly AlterRow[]): void {
+function printPartitions(context: CommandContext, result: readonly AlterRow[], more: readonly Column<Row>[]): void {
   const rows = result.flatMap((row): Row[] =>
     isRefused(row)
       ? [{ ...sharedOf(row), partition: -1, truncated: -1, truncatedTo: '' }]
@@ -52,7 +76,7 @@ function printPartitions(context: CommandContext, result: readonly AlterRow[]): 
           truncatedTo: part.offset_truncated_to < 0 ? '' : String(part.offset_truncated_to),
         })),
   )
-  printRows(context, rows, { columns: [TOPIC, PARTITION, ...REST, TRUNCATED_TO], empty: 'No topic matched.' })
+  printRows(context, rows, { columns: [TOPIC, PARTITION, ...REST, TRUNCATED_TO, ...more], empty: 'No topic matched.' })
 }
 
 const sharedOf = (row: AlterRow) => ({

@@ -3,7 +3,7 @@ import { listed } from '../../../core/listed.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { SplitTransactionsData } from '../../../rest/schemas/recovery.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printRows, printText } from '../../output.ts'
+import { type Column, printRows, printText, showsScreenColumns } from '../../output.ts'
 import { counted, orUnknown } from '../../words.ts'
 
 type Row = SplitTransactionsData['producers'][number] & { readonly topic: string }
@@ -43,7 +43,10 @@ export function printSplitTransactions(
   if (rows.length > 0) {
     terminal.out('\n')
     printText(terminal, 'Transactions of these producers may be split across partitions:')
-    printRows(context, rows.slice(0, ROWS_MAX), { columns: terminal.outIsScreen ? ON_SCREEN : COLUMNS, empty: '' })
+    printRows(context, rows.slice(0, ROWS_MAX), {
+      columns: showsScreenColumns(context) ? ON_SCREEN : COLUMNS,
+      empty: '',
+    })
   }
   if (rows.length > ROWS_MAX) printText(terminal, `-o json lists ${counted(rows.length - ROWS_MAX, 'more row')}.`)
   const unknown = results.filter(row => row.split_transactions?.is_complete === false)

@@ -60,14 +60,7 @@ export const readTails: CommandAction<Options> = async (context, paths, options)
   const from = wholeNumber('--from-offset', options.fromOffset) ?? 0
   const rows: Row[] = []
   let left = 0
-  for (const path of paths) {
-    const file = await TailFile.open(path)
-    try {
-      left += await readFrom(file, { from, max, rows })
-    } finally {
-      await file.close()
-    }
-  }
+  for (const path of paths) left += await readFrom(await TailFile.open(path), { from, max, rows })
   const columns = context.format === 'human' ? COLUMNS : [...COLUMNS, ...MORE]
   printRows(context, rows, { columns, empty: 'No records.' })
   if (left > 0) printRemaining(context, left)
@@ -83,15 +76,15 @@ async function readFrom(
   { from, max, rows }: { readonly from: number; readonly max: number; readonly rows: Row[] },
 ): Promise<number> {
   let left = 0
-  for (const found of file.batches) {
-    if (isControl(found) || found.lastOffset < from) continue
+  for await (const batch of file.batches()) {
+    const { header } = batch
+    if (isControl(header) || header.lastOffset < from) continue
     if (rows.length >= max) {
-      left += found.recordCount
+      left += header.recordCount
       continue
     }
-    const { bytes, header } = await file.read(found)
-    const transaction = isTransactional(header) ? file.endOf(header) : undefined
-    for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, header)) {
+    const transaction = isTransactional(header) ? file.endOf(batch) : undefined
+    for (const { offset, timestamp, key, value, headers } of file.decode(batch, recordsOf)) {
       if (offset < from) continue
       if (rows.length >= max) left++
       else

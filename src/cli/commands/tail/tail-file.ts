@@ -1,95 +1,119 @@
-/**
- * A file of whole record batches, as restores export what they cut off, and segments of logs are: read batch by batch,
- * never as a whole. Used by `lockstep tail read`.
- */
+/** A file of whole record batches, such as the export of a restore or a log segment. It is never read as a whole. */
 import { constants, type FileHandle, open } from 'node:fs/promises'
+import { messageOf } from '../../../core/errors.ts'
 import { type BatchHeader, isControl, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { HEADER_BYTES } from '../../../protocol/batches/batch-layout.ts'
 import { decodeControlRecord } from '../../../protocol/batches/control-batch.ts'
 import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
 
-/** A batch that says it is larger is damaged: Kafka's requests are not. */
-const batchBytesMax = 1024 * 1024 * 1024
+/** A batch that claims to be larger is damaged. */
+const BATCH_BYTES_MAX = 1024 * 1024 * 1024
+const READ_BYTES = 256 * 1024
 
-const headerBytes = 61
-
-/** What became of a transaction, as far as the file tells. */
+/** The outcome of a transaction. It is open if the file lacks its marker. */
 export type TransactionEnd = 'committed' | 'aborted' | 'open'
+
+export interface FileBatch {
+  readonly bytes: Buffer
+  /** Its position is 0, in `bytes`. */
+  readonly header: BatchHeader
+  readonly filePosition: number
+}
+
+/** Consecutive transactions of one producer that have the same outcome, up to the last of their markers. */
+interface Outcomes {
+  filePosition: number
+  readonly end: TransactionEnd
+}
 
 export class TailFile {
   readonly path: string
-  readonly #file: FileHandle
-  /** By producer id: where its transactions end, ascending. */
-  readonly #ends = new Map<bigint, { readonly offset: number; readonly end: TransactionEnd }[]>()
-  readonly #headers: BatchHeader[] = []
+  /** By producer id, in the order of the file. */
+  readonly #outcomes = new Map<bigint, Outcomes[]>()
 
-  private constructor(path: string, file: FileHandle) {
+  private constructor(path: string) {
     this.path = path
-    this.#file = file
   }
 
-  /** Reads headers and markers. Rejects with a sentence where the file holds anything but whole batches. */
+  /** Reads the markers. Rejects if the file holds anything but whole batches. */
   static async open(path: string): Promise<TailFile> {
-    const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    const file = new TailFile(path)
+    for await (const batch of file.batches()) if (isControl(batch.header)) file.#noteMarker(batch)
+    return file
+  }
+
+  /** Every batch, markers included. Their CRCs are not checked. */
+  async *batches(): AsyncGenerator<FileBatch> {
+    const file = await open(this.path, constants.O_RDONLY | constants.O_NONBLOCK)
     try {
-      const tail = new TailFile(path, file)
-      await tail.#index()
-      return tail
-    } catch (error) {
+      const stats = await file.stat()
+      // A pipe or a device has no size, and would look like a file without batches.
+      if (!stats.isFile()) throw new Error(`${this.path} is not a regular file; save the data to a file first`)
+      yield* this.#batchesOf(file, stats.size)
+    } finally {
       await file.close()
-      throw error
     }
   }
 
-  /** Every batch, markers included; positions are those in the file. */
-  get batches(): readonly BatchHeader[] {
-    return this.#headers
+  /** The outcome of a transactional batch. Its producer's next marker decides, wherever the transaction began. */
+  endOf({ header, filePosition }: FileBatch): TransactionEnd {
+    const outcomes = this.#outcomes.get(header.producerId) ?? []
+    let [low, high] = [0, outcomes.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((outcomes[middle]?.filePosition ?? 0) > filePosition) high = middle
+      else low = middle + 1
+    }
+    return outcomes[low]?.end ?? 'open'
   }
 
-  /** undefined = not part of a transaction. Of one whose marker is not in the file: open. */
-  endOf({ producerId, lastOffset }: Pick<BatchHeader, 'producerId' | 'lastOffset'>): TransactionEnd {
-    return this.#ends.get(producerId)?.find(({ offset }) => offset > lastOffset)?.end ?? 'open'
+  /** Checks the CRC, and then runs `decode`. An error of either names the file. */
+  decode<T>({ bytes, header }: FileBatch, decode: (bytes: Buffer, header: BatchHeader) => T): T {
+    return this.#naming(() => {
+      verifyBatch(bytes, header)
+      return decode(bytes, header)
+    })
   }
 
-  /** The bytes of one batch, whose CRC is right, and its header in them. */
-  async read({ position, sizeBytes }: BatchHeader): Promise<{ bytes: Buffer; header: BatchHeader }> {
-    const bytes = await this.#bytes(position, sizeBytes)
-    const header = readBatchHeader(bytes, 0)
-    verifyBatch(bytes, header)
-    return { bytes, header }
-  }
-
-  async close(): Promise<void> {
-    await this.#file.close()
-  }
-
-  async #index(): Promise<void> {
-    const stats = await this.#file.stat()
-    // A pipe or a device has no size, and would look like a file without batches.
-    if (!stats.isFile()) throw new Error(`${this.path} is not a regular file; save the data to a file first`)
-    const { size } = stats
+  async *#batchesOf(file: FileHandle, size: number): AsyncGenerator<FileBatch> {
+    let [buffer, bufferPosition] = [Buffer.alloc(0), 0]
+    const bytesAt = async (position: number, length: number): Promise<Buffer> => {
+      if (position + length > bufferPosition + buffer.length) {
+        const read = Buffer.allocUnsafe(Math.max(length, Math.min(READ_BYTES, size - position)))
+        const { bytesRead } = await file.read(read, 0, read.length, position)
+        if (bytesRead < length)
+          throw new Error(`${this.path}: the file ends in the middle of a batch, at byte ${position}`)
+        ;[buffer, bufferPosition] = [read.subarray(0, bytesRead), position]
+      }
+      return buffer.subarray(position - bufferPosition, position - bufferPosition + length)
+    }
     for (let position = 0; position < size; ) {
-      const header = { ...readBatchHeader(await this.#bytes(position, headerBytes), 0), position }
-      if (header.sizeBytes > batchBytesMax || position + header.sizeBytes > size)
+      const head = await bytesAt(position, HEADER_BYTES)
+      const header = this.#naming(() => readBatchHeader(head, 0))
+      if (header.sizeBytes > BATCH_BYTES_MAX || position + header.sizeBytes > size)
         throw new Error(`${this.path}: the batch at byte ${position} has an invalid size of ${header.sizeBytes} bytes`)
-      this.#headers.push(header)
-      if (isControl(header)) await this.#noteMarker(header)
+      yield { bytes: await bytesAt(position, header.sizeBytes), header, filePosition: position }
       position += header.sizeBytes
     }
   }
 
-  async #noteMarker(found: BatchHeader): Promise<void> {
-    const { bytes, header } = await this.read(found)
-    const type = decodeControlRecord(bytes, header)?.type
+  #noteMarker(marker: FileBatch): void {
+    const type = this.decode(marker, decodeControlRecord)?.type
     if (type !== 'commit' && type !== 'abort') return
-    const ends = this.#ends.get(found.producerId) ?? []
-    ends.push({ offset: found.baseOffset, end: type === 'commit' ? 'committed' : 'aborted' })
-    this.#ends.set(found.producerId, ends)
+    const end = type === 'commit' ? 'committed' : 'aborted'
+    const { header, filePosition } = marker
+    const outcomes = this.#outcomes.get(header.producerId) ?? []
+    const last = outcomes.at(-1)
+    if (last?.end === end) last.filePosition = filePosition
+    else outcomes.push({ filePosition, end })
+    this.#outcomes.set(header.producerId, outcomes)
   }
 
-  async #bytes(position: number, length: number): Promise<Buffer> {
-    const bytes = Buffer.alloc(length)
-    const { bytesRead } = await this.#file.read(bytes, 0, length, position)
-    if (bytesRead < length) throw new Error(`${this.path}: the file ends in the middle of a batch, at byte ${position}`)
-    return bytes
+  #naming<T>(read: () => T): T {
+    try {
+      return read()
+    } catch (cause) {
+      throw new Error(`${this.path}: ${messageOf(cause)}`, { cause })
+    }
   }
 }

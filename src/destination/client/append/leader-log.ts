@@ -1,29 +1,16 @@
 /** Reads one partition of the destination from its leader. It sees what consumers see: the log up to the HW. */
-import {
-  DEBUGGING_REPLICA,
-  EARLIEST,
-  LATEST,
-  type LogBound,
-  type ProducerState,
-} from '../../../client/partition-requests.ts'
+import { DEBUGGING_REPLICA, EARLIEST, LATEST, type LogBound } from '../../../client/partition-requests.ts'
 import type { RetentionLimits } from '../../../core/retention-limits.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorLogState, NodeLog, OpenTransaction } from '../../../link/ports/index.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { isThinned } from '../../compaction-traces.ts'
 import type { Target } from './write-requests.ts'
-import type { WriterClient, WriterTopics } from './writer-ports.ts'
+import type { SettledLog, WriterClient, WriterTopics } from './writer-ports.ts'
 
 export interface LeaderLogOptions {
   readonly client: Pick<WriterClient, 'brokers'>
   readonly topics: WriterTopics
-}
-
-/** A log in which everything is replicated, and its producers at that moment. */
-export interface SettledLog {
-  readonly logStartOffset: number
-  readonly logEndOffset: number
-  readonly producers: readonly ProducerState[]
 }
 
 export class LeaderLog {
@@ -160,7 +147,7 @@ export class ReplicatedLog implements NodeLog {
     return this.#log.isCompacted && (await isThinned(this)) ? this.state().logEndOffset : 0
   }
 
-  /** The mirror's batches are not transactional. */
+  /** The mirror's batches are not transactional, and a log is adopted only without open transactions. */
   openTransactions(): readonly OpenTransaction[] {
     return []
   }

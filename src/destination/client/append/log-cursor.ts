@@ -121,6 +121,11 @@ export class LogCursor {
     return 'target' in this.#position && this.#isOwner()
   }
 
+  /** True if `load` and `locate` would do nothing. */
+  get isCurrent(): boolean {
+    return this.isLocated && !this.#isOutdated()
+  }
+
   get leader(): number {
     return this.#located().leader
   }
@@ -222,7 +227,8 @@ export class LogCursor {
       this.#options.logger.warn('the destination has lost acknowledged records, which are mirrored again', details)
     }
     if (!isSameLog) [this.#recordsEnd, this.#sealedAt] = [0, undefined]
-    await this.#checkTail(target, { floor: Math.max(logStartOffset, isSameLog ? this.#end : 0), logEndOffset })
+    const floor = Math.max(logStartOffset, isSameLog ? this.#end : 0, facts.get('adopted')?.endOffset ?? 0)
+    await this.#checkTail(target, { floor, logEndOffset })
     const producer = producers.find(({ producerId }) => producerId === this.#producerId)
     this.#sequence = producer && producer.lastSequence >= 0 ? incrementSequence(producer.lastSequence, 1) : 0
     this.#lastTimestamp = Number(producer?.lastTimestamp ?? -1)
@@ -242,7 +248,8 @@ export class LogCursor {
   /** Stores the producer id. No request may be sent before, or the next owner would not wait for it. */
   async register(): Promise<bigint> {
     if (this.#producerId !== undefined) return this.#producerId
-    const id = await this.#options.producerIds.forRecords()
+    const { producerIds } = this.#options
+    const id = await (this.facts.get('adopted') ? producerIds.forAdopted.call(undefined) : producerIds.forRecords())
     this.permit()
     await this.facts.save('producer', { id: String(id), createdAtMs: this.#options.clock.nowMs(), datesFillers: true })
     this.#producerId = id
@@ -251,7 +258,7 @@ export class LogCursor {
 
   /** Appends batches of consecutive offsets, beginning at the position. No request is in flight when it settles. */
   async produce(batches: Batches, options: ProduceOptions): Promise<void> {
-    const errors = await this.#tracked(this.#sendBatches(batches, await this.register(), options))
+    const errors = await this.#tracked(this.#sendBatches(batches, this.#producerId ?? (await this.register()), options))
     if (errors.length === 0) return
     const damage = errors.find(error => error instanceof LogDamaged)
     throw damage ? await this.#stored(damage) : errors[0]
@@ -261,6 +268,7 @@ export class LogCursor {
   async #sendBatches(batches: Batches, producerId: bigint, options: ProduceOptions): Promise<unknown[]> {
     const { traffic, signal } = options
     const target = this.#located()
+    const produce = this.#options.requests.producer(target, traffic)
     const inFlight: Promise<void>[] = []
     const errors: unknown[] = []
     let sentEnd = this.#end
@@ -294,8 +302,7 @@ export class LogCursor {
           isLost ||= mayArriveLate(error)
           errors.push(refusalOf(error, batch.baseOffset, PRODUCE_REMEDIES))
         }
-        const sent = this.#options.requests.produce(target, { bytes, traffic }, permit)
-        inFlight.push(sent.then(result => this.#acknowledge(batch, result, errors), failed))
+        inFlight.push(produce(bytes, permit).then(result => this.#acknowledge(batch, result, errors), failed))
       }
     } catch (error) {
       errors.push(error)
@@ -444,7 +451,7 @@ export class LogCursor {
 
   #tracked<T>(writes: Promise<T>): Promise<T> {
     // The results would keep the batches in memory.
-    this.#writing = Promise.allSettled([writes]).then(() => {})
+    this.#writing = writes.then(ignore, ignore)
     return writes
   }
 
@@ -492,5 +499,7 @@ export class LogCursor {
     return this.#position.target
   }
 }
+
+const ignore = (): void => {}
 
 const mayArriveLate = (error: unknown): boolean => !(error instanceof NotSent || error instanceof BrokerError)

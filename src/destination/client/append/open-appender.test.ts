@@ -68,7 +68,7 @@ test('partitions share their Produce requests', async () => {
   const before = countOf(fixture, 'Produce')
   fixture.produce('r')
   await fixture.caughtUp(node)
-  assert.equal(countOf(fixture, 'Produce') - before, 4)
+  assert.equal(countOf(fixture, 'Produce') - before, 1)
 })
 
 test('backlogs of small batches all share their Produce requests', async () => {

@@ -1,7 +1,9 @@
 /** The Appender of client mode. It writes every committed record at its source offset through the client port. */
+
 import { type Clock, repeat } from '../../../core/clock.ts'
 import { DeletionLog } from '../../../core/deletion-log.ts'
 import type { Logger } from '../../../core/logger.ts'
+import { takeTurn } from '../../../core/scan-period.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { BatchMerger } from './batch-merger.ts'
 import { BrokerPace } from './broker-pace.ts'
@@ -42,7 +44,7 @@ export interface AppenderOptions {
 export const FILL_OFFSETS_PER_SECOND = 10_000_000
 export const MARKERS_PER_SECOND = 20_000
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000
-/** How often idle logs are checked for foreign writes. */
+/** How often idle logs are checked for foreign writes. Thousands of them take turns. */
 const POLL_MS = 2000
 
 export function openAppender(options: AppenderOptions): ClientAppender {
@@ -66,7 +68,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     if (!membership.tenureOf(topicId, partition)) throw new Error(`another node mirrors partition ${partition}`)
     const key = `${topicId} ${partition}`
     let writer = writers.get(key)
-    if (!writer) {
+    if (!writer || writer.isSuperseded) {
       const facts = new StoredFacts(store, topicId, partition)
       writer = new PartitionWriter(new LogCursor(new LeaderLog(topicId, partition, options), facts, parts), parts)
       writers.set(key, writer)
@@ -78,7 +80,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     return log
   }
   const polls = repeat(clock, POLL_MS, () => {
-    for (const [key, writer] of writers) {
+    for (const [key, writer] of takeTurn(writers)) {
       if (writer.isObsolete) writers.delete(key)
       else void writer.poll()
     }
@@ -93,6 +95,16 @@ export function openAppender(options: AppenderOptions): ClientAppender {
     truncationRefusal: async () => 'a client cannot truncate a log',
     open: async (topicId, partition) => await refreshed(writerOf(topicId, partition)),
     openForReading: (topicId, partition) => refreshed(new ReplicatedLog(new LeaderLog(topicId, partition, options))),
+    settledLog(topicId, partition) {
+      const log = new LeaderLog(topicId, partition, options)
+      return log.atLeader(target => log.settled(target))
+    },
+    async adopt({ topicId, endOffsets, sinceMs }) {
+      await store.refresh()
+      const adopt = (endOffset: number, partition: number) =>
+        new StoredFacts(store, topicId, partition).adopt({ endOffset, sinceMs })
+      await Promise.all(endOffsets.map(adopt))
+    },
     async finish(topicId, partition, how) {
       if (!membership.tenureOf(topicId, partition)) await store.refresh()
       const finished = new StoredFacts(store, topicId, partition).get('finished')

@@ -46,6 +46,8 @@ const POLICY_CHANGE_MS = 30_000
 const BATCH_BYTES_DEFAULT = 1_048_588
 /** A fetch response has this many batches of a partition only if they are small, and the mirror is behind. */
 const SMALL_BATCHES_MIN = 32
+/** A longer run gains more from a connection of its own than from sharing a request. */
+const LIVE_BYTES_MAX = 32 * 1024
 /** How long a marker that holds the log start offset back is not checked again. */
 const HELD_BACK_MS = 30_000
 /** Longer than the wait for the lease of a lost node. */
@@ -63,6 +65,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   readonly #transactions: EmptyTransactions
   readonly #keyless: KeylessRecords
   readonly #queue = new SerialQueue()
+  readonly #adoption: string | undefined
   #supervisor: LogSupervisor | undefined
   #fillingTo: number | undefined
   /** Set once the destination has refused another codec. Every Kafka client reads gzip. */
@@ -76,6 +79,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     super(cursor.log)
     this.#cursor = cursor
     this.#options = options
+    this.#adoption = JSON.stringify(cursor.facts.get('adopted'))
     this.#markers = new GapMarkers(cursor, options)
     this.#transactions = new EmptyTransactions(cursor, options)
     this.#keyless = new KeylessRecords(cursor.log, options)
@@ -85,6 +89,11 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   get isObsolete(): boolean {
     const { log, facts } = this.#cursor
     return facts.get('finished') !== undefined || !this.#options.topics.routeOf(log.topicId, 0)
+  }
+
+  /** True if the topic has become a mirror again. The position of this writer is then that of the earlier mirror. */
+  get isSuperseded(): boolean {
+    return this.#adoption !== JSON.stringify(this.#cursor.facts.get('adopted'))
   }
 
   get needsSeal(): boolean {
@@ -112,6 +121,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   async reclaim(): Promise<void> {
+    if (this.#queue.length === 0 && this.#isPrepared(this.#supervisor)) return this.#supervisor?.setWaiting(false)
     // The end is read over the network. Nothing is fetched meanwhile, so the lag would stay at 0.
     const slow = this.#options.clock.after(SLOW_RECLAIM_MS, () => this.#supervisor?.setWaiting(true))
     await this.#supervised(supervisor => this.#prepare(supervisor)).finally(() => slow.cancel())
@@ -150,8 +160,9 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return offsets <= SKIPPED_MARKERS_MAX && this.#options.fillPolicy(this.#cursor.log.topicId).gaps !== 'none'
   }
 
-  onFollowing(): Promise<void> {
-    return this.#cursor.facts.remove('acceptsFillers')
+  onFollowing(): Promise<void> | undefined {
+    const { facts } = this.#cursor
+    return facts.get('acceptsFillers') && facts.remove('acceptsFillers')
   }
 
   async #assertFillersAccepted(): Promise<void> {
@@ -205,7 +216,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     const supervisor = this.#supervisor
     try {
       await this.#queue.run(async () => {
-        await this.#prepare(supervisor)
+        if (!this.#isPrepared(supervisor)) await this.#prepare(supervisor)
         const { end } = this.#cursor
         if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
         const isolatesFirst = end > 0 && this.state().isEmpty && wouldRoll(batches, key => this.#config(key))
@@ -221,8 +232,14 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
       if (error instanceof LogDamaged) return { kind: 'fatal', reason, isForeignWrite: true }
       if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
-      return { kind: 'retry', reason, retryWithinMs: this.#retryWithinMs(error) }
+      return { kind: 'retry', reason: reason + this.#denial(error), retryWithinMs: this.#retryWithinMs(error) }
     }
+  }
+
+  #denial(error: unknown): string {
+    if (!hasErrorCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return ''
+    const denial = this.#options.topics.denialOf(this.#cursor.log.topicId)
+    return denial === undefined ? '' : `, because ${denial}`
   }
 
   #changesCodec(error: unknown): boolean {
@@ -352,6 +369,13 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     }
   }
 
+  /** True if `#prepare` would do nothing. */
+  #isPrepared(supervisor: LogSupervisor | undefined): boolean {
+    const { isCurrent, uncomparedFrom, facts } = this.#cursor
+    if (!isCurrent || uncomparedFrom !== undefined || supervisor?.signal.aborted) return false
+    return facts.get('finished') === undefined && facts.get('startOffset') === undefined
+  }
+
   /** Resolves when the cursor is at the end of a log that is an exact copy. */
   async #prepare(supervisor: LogSupervisor | undefined): Promise<void> {
     const cursor = this.#cursor
@@ -392,6 +416,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   async #write(writes: readonly PlannedWrite[], supervisor: LogSupervisor | undefined): Promise<void> {
+    if (writes.every(write => write.kind === 'batch')) return this.#produce(writes, supervisor?.signal)
     if (writes[0]?.kind === 'gap') await this.#enterGap(supervisor)
     const run: (BatchWrite | Fillers)[] = []
     for (const [index, write] of writes.entries()) {
@@ -413,6 +438,11 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   async #produce(run: readonly (BatchWrite | Fillers)[], signal: Signal): Promise<void> {
     if (run.length === 0) return
     const batchBytesMax = this.#batchBytesMax()
+    const bytes = run.reduce((sum, write) => sum + (write.kind === 'batch' ? write.bytes.length : Infinity), 0)
+    const isLive = bytes <= Math.min(LIVE_BYTES_MAX, batchBytesMax)
+    const [first] = run
+    if (isLive && run.length === 1 && first?.kind === 'batch' && !this.#codec)
+      return await this.#cursor.produce([first], { traffic: 'live', signal })
     let tooLarge: BatchWrite | undefined
     async function* fitting(batches: AsyncIterable<BatchWrite>): AsyncGenerator<BatchWrite> {
       for await (const batch of batches) {
@@ -424,7 +454,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       }
     }
     await this.#options.merger.send(run, { batchBytesMax, codec: this.#codec }, async (batches, count) => {
-      const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : 'records'
+      const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : isLive ? 'live' : 'records'
       await this.#cursor.produce(fitting(batches), { traffic, signal })
       if (!tooLarge) return
       throw new WriteRefused(

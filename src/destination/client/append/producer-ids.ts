@@ -1,11 +1,17 @@
 /** The producer ids of this node's new mirror partitions. Producer state is per partition, so they can share them. */
 import { checked } from '../../../client/broker-error.ts'
 import { initProducerId, over } from '../../../client/transaction-requests.ts'
+import { Batcher } from '../../../core/batcher.ts'
 import type { WriterClient } from './writer-ports.ts'
 
 export class ProducerIds {
   readonly forRecords = this.#once()
   readonly forMarkers = this.#once()
+  /** An adopted log may have the state of `forRecords` from an earlier mirror. Concurrent calls share a new id. */
+  readonly forAdopted = new Batcher<undefined, bigint>(async calls => {
+    const id = await this.allocate()
+    return calls.map(() => id)
+  })
   readonly #pool: WriterClient['pool']
 
   constructor(pool: WriterClient['pool']) {

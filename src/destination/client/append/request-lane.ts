@@ -20,6 +20,8 @@ export interface LaneApi<Item, Result> {
   readonly inFlightMax: number
   /** Sends the request before it first yields. The returned function finds an item's result, or throws its error. */
   send(connection: Connection, items: readonly Item[], sendBy: Deadline): Promise<(item: Item) => Result>
+  /** Called when a request has ended, before its items get their results. */
+  onEnded?(items: readonly Item[], isSlow: boolean): void
 }
 
 export interface LaneTiming {
@@ -35,6 +37,9 @@ const CAUTION_MS = 60_000
 const CAUTIOUS_SIZE_SHARE = 1 / 16
 /** A lane that waits for a throttle notices a close within this time. */
 const MUTED_POLL_MS = 250
+/** A request that takes this long probably waits for the slow follower of one of its partitions. */
+const SLOW_MS = 100
+const RECENTLY_MS = 1000
 
 interface Call<Item, Result> {
   readonly item: Item
@@ -50,6 +55,8 @@ export class RequestLane<Item, Result> {
   #connection: WriteConnection | undefined
   #queued: Call<Item, Result>[] = []
   #inFlight = 0
+  #waitingSinceMs: number | undefined
+  #slowAtMs = Number.NEGATIVE_INFINITY
   #mutedUntilMs = Number.NEGATIVE_INFINITY
   #isSending = false
   #isClosed = false
@@ -66,8 +73,18 @@ export class RequestLane<Item, Result> {
    */
   call(item: Item, permit: () => void): Promise<Result> {
     const result = new Promise<Result>((resolve, reject) => this.#queued.push({ item, permit, resolve, reject }))
-    void this.#sendQueued()
+    if (!this.#isSending) void this.#sendQueued()
     return result
+  }
+
+  /** Since when the lane has waited for its connection, or for the next response. Undefined if it is idle. */
+  get waitingSinceMs(): number | undefined {
+    return this.#waitingSinceMs
+  }
+
+  /** True if a request was slow, or the lane could not connect, in the last second. */
+  get wasSlow(): boolean {
+    return this.#timing.clock.monotonicMs() - this.#slowAtMs < RECENTLY_MS
   }
 
   close(): void {
@@ -96,6 +113,7 @@ export class RequestLane<Item, Result> {
         else void this.#send(connection)
       }
     } catch (error) {
+      this.#slowAtMs = this.#timing.clock.monotonicMs()
       this.#connection?.close()
       for (const { reject } of this.#queued.splice(0)) reject(new NotSent(messageOf(error), { cause: error }))
     }
@@ -103,7 +121,12 @@ export class RequestLane<Item, Result> {
   }
 
   async #reconnect(): Promise<void> {
-    this.#connection = await this.#connect()
+    this.#waitingSinceMs ??= this.#timing.clock.monotonicMs()
+    try {
+      this.#connection = await this.#connect()
+    } finally {
+      if (this.#inFlight === 0) this.#waitingSinceMs = undefined
+    }
     if (!this.#connection.isOpen) throw new Error('the broker has closed the connection')
   }
 
@@ -136,10 +159,16 @@ export class RequestLane<Item, Result> {
     const calls = this.#takeRequest()
     if (calls.length === 0) return
     this.#inFlight++
+    const sentMs = this.#timing.clock.monotonicMs()
+    this.#waitingSinceMs ??= sentMs
     const items = calls.map(({ item }) => item)
     const resultOf = await this.#api.send(connection, items, sendBy).catch(error => () => {
       throw error
     })
+    const endedMs = this.#timing.clock.monotonicMs()
+    const isSlow = endedMs - sentMs >= SLOW_MS
+    if (isSlow) this.#slowAtMs = endedMs
+    this.#api.onEnded?.(items, isSlow)
     this.#mutedUntilMs = Math.max(this.#mutedUntilMs, connection.mutedUntilMs)
     for (const { item, resolve, reject } of calls) {
       try {
@@ -149,6 +178,7 @@ export class RequestLane<Item, Result> {
       }
     }
     this.#inFlight--
+    this.#waitingSinceMs = this.#inFlight > 0 ? endedMs : undefined
     void this.#sendQueued()
   }
 }

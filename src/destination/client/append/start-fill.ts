@@ -53,6 +53,8 @@ export class StartFill {
   }
 
   async begin(cursor: LogCursor, offset: number): Promise<void> {
+    if (!cursor.log.state().isEmpty)
+      throw new Error(`a fill up to offset ${offset} would delete the records of the log`)
     // This deletes nothing. Fillers that could not be deleted would stay visible.
     await cursor.deleteBelow(cursor.end, { reason: 'fillers', fillersEnd: offset })
     await cursor.facts.save('startOffset', offset)

@@ -24,22 +24,19 @@ interface Facts {
   /** Why the log is no longer an exact copy. */
   readonly damage: string
   readonly finished: FinishedLog
+  /** Others have written the log below `endOffset`. The facts of an earlier time as a mirror no longer apply. */
+  readonly adopted: { readonly endOffset: number; readonly sinceMs: number }
 }
 
-const NAMES = [
-  'producer',
-  'markers',
-  'startOffset',
-  'acceptsFillers',
-  'tombstonesEnd',
-  'transactions',
-  'damage',
-  'finished',
-] as const
+/** These describe one time as a mirror. The others describe the log, and the ids of its markers. */
+const OF_MIRROR = ['producer', 'startOffset', 'acceptsFillers', 'tombstonesEnd', 'damage', 'finished'] as const
+const NAMES = [...OF_MIRROR, 'markers', 'transactions', 'adopted'] as const
 
 export class StoredFacts {
   readonly #store: WriterStore
   readonly #prefix: string
+  /** Every append reads some facts, and a key that is built again must also be hashed again. */
+  readonly #keys: Partial<Record<keyof Facts, string>> = {}
 
   constructor(store: WriterStore, topicId: Uuid, partition: number) {
     this.#store = store
@@ -52,7 +49,8 @@ export class StoredFacts {
   }
 
   get<Name extends keyof Facts>(name: Name): Facts[Name] | undefined {
-    const value = this.#store.get(this.#prefix + name)
+    this.#keys[name] ??= this.#prefix + name
+    const value = this.#store.get(this.#keys[name])
     return value && (JSON.parse(value.toString()) as Facts[Name])
   }
 
@@ -62,6 +60,14 @@ export class StoredFacts {
 
   async remove(name: keyof Facts): Promise<void> {
     if (this.get(name) !== undefined) await this.#store.put(this.#prefix + name, null)
+  }
+
+  /** A stored start offset must not survive, because its fill would delete the records below it. Repeatable. */
+  async adopt(adopted: Facts['adopted']): Promise<void> {
+    const known = this.get('adopted')
+    if (known?.endOffset === adopted.endOffset && known.sinceMs === adopted.sinceMs) return
+    await Promise.all(OF_MIRROR.map(name => this.remove(name)))
+    await this.save('adopted', adopted)
   }
 
   async removeAll(): Promise<void> {

@@ -4,7 +4,7 @@ import type { Clock } from '../../../core/clock.ts'
 import { offsetFromWire, offsetToWire } from '../../../core/offset.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
-import { ProduceApi } from '../../../protocol/messages/00-produce.ts'
+import { ProduceApi, type ProduceResponse } from '../../../protocol/messages/00-produce.ts'
 import { DeleteRecordsApi } from '../../../protocol/messages/21-delete-records.ts'
 import { WriteTxnMarkersApi } from '../../../protocol/messages/27-write-txn-markers.ts'
 import { type MarkedLog, readMarked } from './marker-check.ts'
@@ -32,8 +32,11 @@ export interface Markers {
 /**
  * Selects the connection of a run of batches. A broker takes milliseconds to validate a filler batch, so fillers do not
  * share one with records. Backlogs of small batches all share one, so that each request carries many partitions.
+ * `live` is a few small batches. Those of all partitions share a request, on a connection that is not held up.
  */
-export type Traffic = 'records' | 'small-batches' | 'fillers'
+export type Traffic = 'live' | 'records' | 'small-batches' | 'fillers'
+
+type ProducedPartition = ProduceResponse['responses'][number]['partitionResponses'][number]
 
 type Write<Fields> = Fields & { readonly target: Target }
 
@@ -72,15 +75,18 @@ const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced>
       partitionData: writes.map(({ target, bytes }) => ({ index: target.partition, records: bytes })),
     }))
     const { response } = await connection.send(ProduceApi, { acks: -1, timeoutMs, topicData }, { sendBy })
-    const names = new Map(topicData.map(({ topicId, name }) => [topicId, name]))
-    const entries = entriesOf(
-      response.responses.map(({ name, topicId, partitionResponses }) => ({
-        name: name || (names.get(topicId) ?? ''),
-        partitions: partitionResponses.map(entry => ({ ...entry, partitionIndex: entry.index })),
-      })),
-    )
+    // A response has either the names of the topics or their ids.
+    const entries = new Map<string, Map<number, ProducedPartition>>()
+    for (const { name, topicId, partitionResponses } of response.responses) {
+      const ofTopic = entries.get(name || topicId) ?? new Map<number, ProducedPartition>()
+      for (const entry of partitionResponses) ofTopic.set(entry.index, entry)
+      entries.set(name || topicId, ofTopic)
+    }
+    const isByName = Boolean(response.responses[0]?.name)
     return item => {
-      const { baseOffset, logAppendTimeMs } = checked(`Produce to ${keyOf(item)}`, entries.get(keyOf(item)))
+      const { topic, topicId, partition } = item.target
+      const entry = entries.get(isByName ? topic : topicId)?.get(partition)
+      const { baseOffset, logAppendTimeMs } = checked(`Produce to ${keyOf(item)}`, entry)
       return { baseOffset: offsetFromWire(baseOffset), isDuplicate: logAppendTimeMs !== -1n }
     }
   },
@@ -135,6 +141,8 @@ export class WriteRequests {
   readonly #client: WriterClient
   readonly #timing: LaneTiming
   readonly #opened: { close(): void }[] = []
+  /** The partitions whose last request was slow. Its response does not say which of them was the cause. */
+  readonly #slow = new Set<string>()
   readonly #produce
   readonly #markers
   readonly #deletes
@@ -146,15 +154,38 @@ export class WriteRequests {
     const timeoutMs = Math.ceil(requestTimeoutMs / 2)
     this.#client = client
     this.#timing = { clock, requestTimeoutMs }
-    this.#produce = this.#lanes(produce(timeoutMs))
+    this.#produce = this.#lanes({ ...produce(timeoutMs), onEnded: (items, isSlow) => this.#onProduced(items, isSlow) })
     this.#markers = this.#lanes(writeMarkers)
     this.#deletes = this.#lanes(deleteRecords(timeoutMs))
   }
 
-  /** The batches of a partition that are in flight together must have the same `traffic`, which keeps their order. */
-  produce(target: Target, batch: { bytes: Buffer; traffic: Traffic }, permit: () => void): Promise<Produced> {
-    const lane = batch.traffic === 'records' ? laneOf(target) : SHARED_LANES[batch.traffic]
-    return this.#produce(target.leader, lane).call({ target, bytes: batch.bytes }, permit)
+  /** The batches of a partition that are in flight together must use the same function, which keeps their order. */
+  producer(target: Target, traffic: Traffic): (bytes: Buffer, permit: () => void) => Promise<Produced> {
+    const index =
+      traffic === 'live' ? this.#liveLane(target) : traffic === 'records' ? laneOf(target) : SHARED_LANES[traffic]
+    const lane = this.#produce(target.leader, index)
+    return (bytes, permit) => lane.call({ target, bytes }, permit)
+  }
+
+  /**
+   * The first idle lane, or else the one that has waited least. A request that is not replicated blocks its lane. The
+   * partitions of a slow request therefore part, and the others avoid the lane that stays slow.
+   */
+  #liveLane(target: Target): number {
+    let [quickest, latestMs] = [laneOf(target), Number.NEGATIVE_INFINITY]
+    if (this.#slow.size > 0 && this.#slow.has(keyOf({ target }))) return quickest
+    for (let index = 0; index < DATA_LANES; index++) {
+      const { waitingSinceMs, wasSlow } = this.#produce(target.leader, index)
+      if (wasSlow) continue
+      if (waitingSinceMs === undefined) return index
+      if (waitingSinceMs > latestMs) [quickest, latestMs] = [index, waitingSinceMs]
+    }
+    return quickest
+  }
+
+  #onProduced(items: readonly Write<unknown>[], isSlow: boolean): void {
+    if (isSlow) for (const item of items) this.#slow.add(keyOf(item))
+    else if (this.#slow.size > 0) for (const item of items) this.#slow.delete(keyOf(item))
   }
 
   /** `offset` is where the first marker must land. */
@@ -173,13 +204,14 @@ export class WriteRequests {
   }
 
   #lanes<Item, Result>(api: LaneApi<Item, Result>): (brokerId: number, index?: number) => RequestLane<Item, Result> {
-    const lanes = new Map<string, RequestLane<Item, Result>>()
+    const byBroker = new Map<number, RequestLane<Item, Result>[]>()
     return (brokerId, index = 0) => {
-      const key = `${brokerId} ${index}`
-      let lane = lanes.get(key)
+      const lanes = byBroker.get(brokerId) ?? []
+      let lane = lanes[index]
       if (!lane) {
         lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId), this.#timing)
-        lanes.set(key, lane)
+        lanes[index] = lane
+        byBroker.set(brokerId, lanes)
         this.#opened.push(lane)
         if (this.#isClosed) lane.close()
       }

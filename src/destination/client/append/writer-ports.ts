@@ -1,9 +1,10 @@
 /** What the appender of client mode needs from the other parts of the adapter, and what it offers to them. */
 import type { BrokerClient } from '../../../client/broker-client.ts'
+import type { ProducerState } from '../../../client/partition-requests.ts'
 import type { Connection, Connections } from '../../../client/shared-requests.ts'
 import type { DeletionLog } from '../../../core/deletion-log.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { Appender, NodeLog } from '../../../link/ports/index.ts'
+import type { AdoptedLogs, Appender, NodeLog } from '../../../link/ports/index.ts'
 import type { Membership, Store } from '../members/members.ts'
 
 export interface WriteConnection extends Connection {
@@ -45,6 +46,8 @@ export interface WriterTopics {
   idAt(brokerId: number, topic: string): Promise<Uuid | undefined>
   /** The effective value of a topic config. */
   config(topicId: Uuid, key: string): string | null | undefined
+  /** Names a DENY that keeps the nodes from writing the topic, with the remedy. */
+  denialOf(topicId: Uuid): string | undefined
   /** Resolves when `config` shows what the cluster has now. */
   reloadConfigs(topicId: Uuid): Promise<unknown>
   /** Resolves when the topic accepts records without a key. It does so until every partition has resumed compaction. */
@@ -70,6 +73,13 @@ export interface VisibleFillers {
   readonly endOffset: number
 }
 
+/** A log in which everything is replicated, and its producers at that moment. */
+export interface SettledLog {
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  readonly producers: readonly ProducerState[]
+}
+
 export interface FinishOptions {
   readonly startOffset: number
   /** The mirror has reached the end of its source, as in a promote. */
@@ -90,8 +100,12 @@ export interface ClientAppender extends Appender {
   readonly deletions: DeletionLog
   /** The log of any partition, as far as it is replicated. Its state is that of the last `refresh`. */
   openForReading(topicId: Uuid, partition: number): Promise<NodeLog>
+  /** Any node may call this. Rejects while the leader has records that are not replicated. */
+  settledLog(topicId: Uuid, partition: number): Promise<SettledLog>
+  /** Lets a new mirror continue logs that others have written, also after `finish`. No node may be mirroring them. */
+  adopt(logs: AdoptedLogs): Promise<void>
   /**
-   * Ends the mirroring of a partition for good, on every node. It fills an empty log up to `startOffset`, deletes such
+   * Ends the mirroring of a partition, on every node. It fills an empty log up to `startOffset`, deletes such
    * fillers, and makes sure that no batch of any node can still be appended. The first call that succeeds must be made
    * on the partition's owner. After that, any node returns the same result.
    */

@@ -35,14 +35,20 @@ export class AclCache {
     this.#client = client
     this.#propagation = propagation
     this.#create = aclCreations(client, underLease)
-    this.#delete = aclDeletions(client, underLease)
+    // The client repeats a request whose connection has failed, and the first one can arrive after that has succeeded.
+    this.#delete = aclDeletions(client, send =>
+      underLease(send).catch(error => {
+        this.#lostDeletions++
+        throw error
+      }),
+    )
   }
 
   get access(): 'readable' | 'no-authorizer' | 'not-authorized' {
     return this.#access
   }
 
-  /** Counts the deletions with an unknown result, after which the cache may show ACLs that are gone. */
+  /** Counts the deletions with an unknown result, which may have deleted ACLs that the cache shows, or may still. */
   get lostDeletions(): number {
     return this.#lostDeletions
   }

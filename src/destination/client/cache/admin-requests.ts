@@ -1,18 +1,19 @@
 /** Changes of topics, configs and ACLs through the client port. Concurrent calls share a request. */
+
 import { exactFilter } from '../../../client/acl-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
-import { alterTopicConfigs, CONTROLLER_TIMEOUT_MS, createTopics } from '../../../client/topic-requests.ts'
-import { SourceError } from '../../../core/source-error.ts'
+import { alterTopicConfigs, createPartitions, createTopics } from '../../../client/topic-requests.ts'
 import type { AclBinding, DestinationAdmin } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import type { BrokerConnection } from '../../../network/broker-connection.ts'
+import { asValidation } from '../../../network/mutation-quota.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
-import { CreatePartitionsApi } from '../../../protocol/messages/37-create-partitions.ts'
 import { batched, type Command } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
+import { awaitController, changeTopics } from './controller-requests.ts'
 
 export type TopicRequest = Parameters<DestinationAdmin['createTopic']>[0]
 export type ConfigChanges = ReadonlyMap<string, string | null>
@@ -22,19 +23,6 @@ const keyOf = ({ name }: { readonly name: string }): string => name
 
 export const sendToAny = <T>(client: KafkaClient, send: (to: BrokerConnection, signal: AbortSignal) => Promise<T>) =>
   client.timeout.run(signal => client.pool.sendToAny(to => send(to, signal), signal))
-
-export const NO_CONTROLLER =
-  "no response from the destination's controller, or from the broker that forwards requests to it. " +
-  'Topics, configs and ACLs cannot be changed until it responds'
-
-async function awaitController<T>(client: KafkaClient, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  try {
-    return await client.timeout.run(send)
-  } catch (cause) {
-    if (!(cause instanceof SourceError && cause.failure === 'timeout')) throw cause
-    throw new SourceError('timeout', `${NO_CONTROLLER} (${cause.message})`, { cause })
-  }
-}
 
 /** For a request that any broker accepts, and forwards to the controller. */
 export const sendToController = <T>(
@@ -51,25 +39,6 @@ const sendUnderLease = <T>(
     return underLease(() => send(to, signal))
   })
 
-/** KRaft brokers forward these requests. In a ZooKeeper cluster, every broker but the controller declines them. */
-async function changeTopics(
-  client: KafkaClient,
-  send: (to: Connection, signal: AbortSignal) => Promise<readonly NamedResult[]>,
-): Promise<readonly NamedResult[]> {
-  const results = await awaitController(client, signal =>
-    client.pool.sendToFirstThatServes(
-      async to => {
-        const served = await send(to, signal)
-        return served.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER) ? undefined : served
-      },
-      signal,
-      'controller',
-    ),
-  )
-  if (!results) throw new Error('the destination cluster has no active controller')
-  return results
-}
-
 /** `permit` runs in the turn in which a request is sent, and throws to withhold it. */
 export function topicCreations(
   client: KafkaClient,
@@ -85,9 +54,10 @@ export function topicCreations(
       withoutResponse--
       return served
     })
+    if (validateOnly) return results.map(asValidation)
     // A request whose response was lost may have created the topic, whatever error the next attempt got.
     return results.map(result =>
-      result.errorCode !== ErrorCode.NONE && withoutResponse > 0 && !validateOnly
+      result.errorCode !== ErrorCode.NONE && withoutResponse > 0
         ? { name: result.name, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: 'a response was lost' }
         : result,
     )
@@ -100,12 +70,7 @@ export function topicCreations(
 
 export const topicGrowths = (client: KafkaClient): Command<{ name: string; count: number }> =>
   batched<{ name: string; count: number }, NamedResult>(
-    growths =>
-      changeTopics(client, async (to, signal) => {
-        const topics = growths.map(growth => ({ ...growth, assignments: null }))
-        const request = { topics, timeoutMs: CONTROLLER_TIMEOUT_MS, validateOnly: false }
-        return (await to.send(CreatePartitionsApi, request, { signal })).response.results
-      }),
+    growths => changeTopics(client, (to, signal) => createPartitions(to, growths, { signal })),
     { keyOf, sizeOf: ({ count }) => count },
   )
 

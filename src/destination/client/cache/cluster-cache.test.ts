@@ -71,6 +71,17 @@ test('a change waits for a broker that lags, and a poll that began earlier does 
   deepEqual([lagging, destination.topicConfig(topicId, 'segment.ms')?.value], [-1, '5000'])
 })
 
+test("a refresh shows another administrator's config before the next poll", async t => {
+  const bench = await ClientBench.start(t)
+  const [destination, other] = [await bench.open(), await bench.open()]
+  const topicId = await createMirror(destination, 'orders')
+  await other.poll()
+  await other.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']]))
+  equal(destination.topicConfig(topicId, 'segment.ms')?.overridden, false)
+  await destination.refreshTopicConfigs(topicId)
+  equal(destination.topicConfig(topicId, 'segment.ms')?.value, '5000')
+})
+
 test('a creation whose response was lost has an unknown outcome, and stays fenced', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()

@@ -38,6 +38,8 @@ export interface ClusterCacheListener {
 }
 
 const POLL_MS = 2000
+/** A poll takes about as long for so many partitions as for a topic. */
+const PARTITIONS_PER_TOPIC = 5
 const FACTS_MS = 60_000
 /** Polls may fail for this long before the cache counts as outdated. */
 const STALE_MS = 30_000
@@ -193,6 +195,7 @@ export class ClusterCache {
   }
 
   #periodMs(): number {
-    return scanPeriodMs(POLL_MS, this.topics.size)
+    const partitions = this.topics.all().reduce((sum, topic) => sum + topic.partitions.length, 0)
+    return scanPeriodMs(POLL_MS, Math.max(this.topics.size, partitions / PARTITIONS_PER_TOPIC))
   }
 }

@@ -31,6 +31,8 @@ export class ConfigCache {
   readonly #overrides = new Map<Uuid, Overrides | undefined>()
   /** The number of this node's changes in flight, by topic. */
   readonly #changing = new Map<Uuid, number>()
+  /** The topics whose overrides a read has found changed since the last poll. */
+  readonly #changed = new Set<Uuid>()
   readonly #loads = new Batcher<Topic, Topic>(topics => this.#read(topics).then(() => topics), {
     itemsMax: TOPICS_PER_REQUEST,
   })
@@ -65,9 +67,9 @@ export class ConfigCache {
     for (const topicId of this.#overrides.keys()) if (!byId.has(topicId)) this.#overrides.delete(topicId)
     const oldest = [...this.#overrides.keys().take(TOPICS_PER_REQUEST)].flatMap(topicId => byId.get(topicId) ?? [])
     const due = [...topics.filter(({ topicId }) => !this.#overrides.has(topicId)), ...oldest]
-    const changed: Uuid[] = []
-    for (const chunk of chunksOf(due, { sizeMax: TOPICS_PER_REQUEST, sizeOf: () => 1 }))
-      changed.push(...(await this.#read(chunk)))
+    for (const chunk of chunksOf(due, { sizeMax: TOPICS_PER_REQUEST, sizeOf: () => 1 })) await this.#read(chunk)
+    const changed = [...this.#changed]
+    this.#changed.clear()
     return changed
   }
 
@@ -76,21 +78,21 @@ export class ConfigCache {
     return this.#loads.call(topic)
   }
 
-  async #read(topics: readonly Topic[]): Promise<Uuid[]> {
+  async #read(topics: readonly Topic[]): Promise<void> {
     const before = topics.map(({ topicId }) => this.#overrides.get(topicId))
     const names = [...new Set(topics.map(({ name }) => name))]
     const results = await this.#propagation.read((to, signal) => describeConfigs(to, names, { signal }))
-    return topics.flatMap(({ name, topicId }, index) => {
+    for (const [index, { name, topicId }] of topics.entries()) {
       const known = this.#overrides.get(topicId)
       // The response may be older than a change of this node.
-      if (known !== before[index] || this.#changing.has(topicId)) return []
+      if (known !== before[index] || this.#changing.has(topicId)) continue
       const result = results.get(name)
-      if (result?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !known) return []
+      if (result?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !known) continue
       const found = result?.errorCode === ErrorCode.NONE ? overridesOf(result.configs) : known
       this.#overrides.delete(topicId)
       this.#overrides.set(topicId, found)
-      return known && found && (known.size !== found.size || !shows(found, known)) ? topicId : []
-    })
+      if (known && found && (known.size !== found.size || !shows(found, known))) this.#changed.add(topicId)
+    }
   }
 
   async validate({ name }: Topic, changes: ConfigChanges): Promise<ApiError> {

@@ -8,7 +8,8 @@ import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { within } from '../../../core/time-limit.ts'
 import { clientStateTopicName } from '../members/names.ts'
-import { NO_CONTROLLER, sendToController } from './admin-requests.ts'
+import { sendToController } from './admin-requests.ts'
+import { NO_CONTROLLER } from './controller-requests.ts'
 
 const WAIT_MS = 5000
 /** A response counts for this long, so that the checks of many topics share a request. */

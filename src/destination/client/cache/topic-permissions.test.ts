@@ -1,6 +1,8 @@
 /** Dry runs and errors name the permissions whose lack would stall a mirror or its stop. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../../core/warnings.ts'
 import { AclPermission } from '../../../metadata/acl.ts'
 import { AclOperation } from '../../../metadata/authorizer.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
@@ -22,7 +24,8 @@ const allBut = (operation: number): number => 0xffff & ~(1 << operation)
 test('the dry run of a mirror names a missing permission on its topic', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
-  const warnings = () => destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined })
+  const warnings = async () =>
+    textsOf(await destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined }))
   deepEqual(await warnings(), [])
   reportOnTopics(bench, OPERATIONS_OMITTED)
   deepEqual(await warnings(), [])

@@ -13,8 +13,12 @@ import {
   type AccessRules,
   type AclBinding,
   type AclRefusal,
+  allowEveryone,
   type ClusterAcls,
+  denyWrites,
   fenceAllowOf,
+  formatAcl,
+  markerOf,
   NotLinkCoordinator,
   unread,
 } from '../../../link/ports/index.ts'
@@ -29,6 +33,7 @@ import { DefaultAccess, isProbe, STATE_THE_DEFAULT } from './default-access.ts'
 import {
   AclsRefused,
   DELETE_THEM,
+  deniesWrite,
   denyWrite,
   EVERYONE,
   grantsWrite,
@@ -36,6 +41,7 @@ import {
   lockedOutOf,
   NOT_CREATED,
   requireNoRefusal,
+  termCheck,
   WITHOUT_FENCE,
 } from './fence-rules.ts'
 import { KeptAccess } from './kept-access.ts'
@@ -90,6 +96,10 @@ export class AclFence {
     }),
   )
 
+  readonly #blockRemovals = new Batcher<string, string>(topics =>
+    this.#queue.run(() => this.#removeWriteBlocks(topics)).then(() => topics),
+  )
+
   constructor(options: AclFenceOptions) {
     this.#options = options
     this.#acls = options.cache.acls
@@ -125,6 +135,33 @@ export class AclFence {
 
   async release(topic: string): Promise<void> {
     await this.#changes.call([topic, false])
+  }
+
+  /** Deletes the write block that a cutover has left on a fenced topic, because its DENY stops the nodes too. */
+  async replaceWriteBlock(topic: string): Promise<void> {
+    if (this.replacesWriteBlock(topic)) await this.#blockRemovals.call(topic)
+  }
+
+  replacesWriteBlock(topic: string): boolean {
+    return this.#mayAlterAcls && this.#writeBlockOf(topic).length > 0
+  }
+
+  /** Names a DENY that applies to the nodes, with the remedy. With `isPlanned`, it ignores a block that will be replaced. */
+  denialOf(topic: string, { isPlanned = false } = {}): string | undefined {
+    const own = this.#ownPrincipals()
+    const isReplaced = (acl: AclBinding): boolean =>
+      isPlanned &&
+      this.replacesWriteBlock(topic) &&
+      aclKey(acl) === aclKey(denyWrites(topic)) &&
+      this.#acls.has(markerOf(acl))
+    const deny = this.#acls
+      .covering(topic)
+      .find(acl => deniesWrite(acl) && (acl.principal === EVERYONE || own.has(acl.principal)) && !isReplaced(acl))
+    return (
+      deny &&
+      `the ACL "${formatAcl(deny)}" stops the nodes too. Delete it with kafka-acls.sh, or replace it with DENY ` +
+        "entries for the applications' principals"
+    )
   }
 
   /** Removes what the nodes have granted themselves for mirrors that have ended. */
@@ -244,14 +281,25 @@ export class AclFence {
     })
   }
 
-  /** Why clients can write to a mirror of this name, with the remedy. Undefined if only super users can. */
-  weakness(topic: string): string | undefined {
+  /** Why clients can write to every mirror, with the remedy. */
+  clusterWeakness(): string | undefined {
+    return this.#withoutAcls() ?? (this.#usesIam ? IAM : undefined)
+  }
+
+  #withoutAcls(): string | undefined {
     const { access } = this.#acls
     if (access === 'no-authorizer') return 'the destination has no authorizer'
     if (!this.#options.hasAclFence)
       return 'lockstep.client.acl.fence.enable is false. Keep producers away from it until it stops'
     if (access === 'not-authorized' || !this.#options.cache.facts.mayAlterAcls)
       return "the link's principal lacks Alter on the cluster, so it cannot create ACLs"
+    return undefined
+  }
+
+  /** Why clients can write to a mirror of this name, with the remedy. Undefined if only super users can. */
+  weakness(topic: string): string | undefined {
+    const withoutAcls = this.#withoutAcls()
+    if (withoutAcls !== undefined) return withoutAcls
     const covering = this.#acls.covering(topic)
     const { finding, allowsEveryone } = this.#defaults
     const isInDoubt = covering.length === 0 && finding.kind === 'unknown' && !allowsEveryone
@@ -311,6 +359,26 @@ export class AclFence {
     return new Set(grants.map(({ principal }) => principal).filter(name => name !== EVERYONE && !own.has(name)))
   }
 
+  /** The entries that have a cutover's marker, in the order in which their deletion admits no writer. */
+  #writeBlockOf(topic: string): AclBinding[] {
+    return [allowEveryone(topic), denyWrites(topic)].filter(acl => this.#acls.has(markerOf(acl)))
+  }
+
+  /** The markers go last, so that a repeated call finds what is left. */
+  async #removeWriteBlocks(topics: readonly string[]): Promise<void> {
+    const fenced = [...new Set(topics)].filter(topic => this.isFenced(topic))
+    const entries = fenced.flatMap(topic => this.#writeBlockOf(topic))
+    const markers = entries.map(markerOf)
+    const evidence = { reason: 'ownership_record', recorded: [...entries, ...markers] } as const
+    await this.#provide(fenced, { going: entries })
+    for (const acls of [entries.filter(grantsWrite), entries.filter(deniesWrite), markers])
+      requireNoRefusal(
+        await this.#acls.delete(acls, evidence),
+        "a cutover's write block could not be removed",
+        DELETE_THEM,
+      )
+  }
+
   #writableTopics(): string[] {
     const names = this.#options.cache.topics.all().map(({ name }) => name)
     return names.filter(name => !this.isFenced(name) && !name.startsWith('__'))
@@ -330,6 +398,7 @@ export class AclFence {
     grants: readonly AclBinding[] = [],
   ): Promise<AclBinding[]> {
     if (topics.length + coming.length === 0) return []
+    const assertTerm = termCheck(this.#options.term)
     await this.#pollIfInDoubt()
     if (this.#createsFence) await this.#defaults.learn({ ifOld: topics.some(topic => !this.isFenced(topic)) })
     const own = this.#ownPrincipals()
@@ -344,6 +413,7 @@ export class AclFence {
     ])
     // A DENY can be the first ACL of a topic, so the nodes' own access comes first.
     await this.#provide(topics, { coming })
+    if (missing.length > 0) assertTerm()
     requireNoRefusal(await this.#acls.create(missing), NOT_CREATED, WITHOUT_FENCE)
     if (this.#createsFence) await this.#withheld.withdraw(topics, () => this.#writableTopics())
     // The operator has corrected the link's principal.

@@ -1,12 +1,15 @@
 /** The configs and ACLs of a mirror in client mode, from its creation to its release. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { textsOf } from '../../../core/warnings.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../../metadata/acl.ts'
 import { AclOperation } from '../../../metadata/authorizer.ts'
 import { ConfigResourceType, configOverrides } from '../../../metadata/metadata-image.ts'
+import { ConnectionError } from '../../../network/connection-error.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
@@ -26,7 +29,7 @@ const overridesOf = ({ node }: ClientBench, name: string): Record<string, string
   Object.fromEntries(configOverrides(node.controller.image, { type: ConfigResourceType.TOPIC, name }))
 
 const warningsOf = async (destination: ClientDestination, topic: string): Promise<string> =>
-  String(await destination.previewMirror({ topic, configs: new Map(), source: undefined }))
+  String(textsOf(await destination.previewMirror({ topic, configs: new Map(), source: undefined })))
 
 test('a mirror overrides the configs that would change its records, until its release', async t => {
   const bench = await ClientBench.start(t)
@@ -327,5 +330,25 @@ test('a link coordinator whose term ends while a release waits deletes no DENY',
   bench.leadership.term = 3
   await clock.advance(5000)
   await refused
+  equal(bench.allows('app', 'WRITE', 'orders'), false)
+})
+
+// The client repeats the request on another connection at once, so the release itself succeeds.
+test('a topic is fenced again only when a lost DeleteAcls request of its release is too old to arrive', async t => {
+  const bench = await ClientBench.start(t)
+  const clock = new ManualClock()
+  const destination = await bench.open({ clock })
+  await destination.createAcls([allow('app', 'ord', prefixed)])
+  const topicId = await createMirror(destination, 'orders')
+  bench.interceptions.set(DeleteAclsApi.key, () => {
+    bench.interceptions.clear()
+    throw new ConnectionError('tcp', 'the connection was reset')
+  })
+  await release(destination, topicId)
+  const fenced = destination.takeover.takeOver(topicId)
+  await clock.advance(9999)
+  equal(bench.allows('app', 'WRITE', 'orders'), true)
+  await clock.advance(1)
+  await fenced
   equal(bench.allows('app', 'WRITE', 'orders'), false)
 })

@@ -13,6 +13,7 @@ import type {
 import type { ClusterCache } from '../cache/cluster-cache.ts'
 import { AclFence, type AclFenceOptions } from './acl-fence.ts'
 import { ConfigFence, type ConfigFenceOptions } from './config-fence.ts'
+import { termCheck } from './fence-rules.ts'
 
 type Listener = (topicIds: readonly Uuid[]) => void
 
@@ -22,12 +23,17 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   readonly overriddenConfigs: ReadonlySet<string>
   readonly releases: ReleaseChecks
   readonly #cache: ClusterCache
-  /** A check that began before a release must not put the fence back. A released topic never becomes a mirror again. */
-  readonly #released = new Set<Uuid>()
+  readonly #term: () => number | undefined
+  /**
+   * A check that began before a release must not put the fence back. Each entry counts only in the term of its release,
+   * because another link coordinator may have made the topic a mirror again.
+   */
+  readonly #released = new Map<Uuid, number | undefined>()
   readonly #listeners = new Set<Listener>()
 
   constructor(options: AclFenceOptions & ConfigFenceOptions) {
     this.#cache = options.cache
+    this.#term = options.term
     this.configs = new ConfigFence(options)
     this.releases = this.configs.releases
     this.acls = new AclFence(options)
@@ -81,6 +87,19 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     return [...keys, ...principals.map(principal => `the DENY WRITE ACL for ${principal}`)]
   }
 
+  /** Fences a topic that has records. The ACLs come first, so that no client writes under the fence's configs. */
+  async takeOver(topicId: Uuid): Promise<void> {
+    const topic = this.#cache.requireTopic(topicId)
+    const assertTerm = termCheck(this.#term)
+    this.#released.delete(topicId)
+    await this.#cache.remember(topic)
+    assertTerm()
+    await this.acls.guard(topic.name)
+    if (!this.#cache.configs.of(topicId)) await this.#cache.configs.load(topic)
+    assertTerm()
+    await this.configs.restore(topic)
+  }
+
   async follow(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void> {
     const topic = this.#fenced(topicId)
     if (topic) await this.configs.follow(topic, intended)
@@ -98,7 +117,7 @@ export class ClientFence implements ExternalFence, FenceAdmin {
 
   /** Restores the configs before clients may write. Resolves to warnings. */
   async release({ topicId, configs }: Pick<HandOverCompletion, 'topicId' | 'configs'>): Promise<Warning[]> {
-    this.#released.add(topicId)
+    this.#released.set(topicId, this.#term())
     const topic = this.#cache.requireTopic(topicId)
     const warnings = await this.configs.release(topic, configs)
     await Promise.all([this.acls.release(topic.name), this.configs.forget(topic)])
@@ -106,6 +125,7 @@ export class ClientFence implements ExternalFence, FenceAdmin {
   }
 
   #fenced(topicId: Uuid): DestinationTopic | undefined {
-    return this.#released.has(topicId) ? undefined : this.#cache.topicById(topicId)
+    const isReleased = this.#released.has(topicId) && this.#released.get(topicId) === this.#term()
+    return isReleased ? undefined : this.#cache.topicById(topicId)
   }
 }

@@ -1,11 +1,14 @@
 /** The topic configs that let a broker store the source's records unchanged while a topic is a mirror. */
 
 import type { Clock } from '../../../core/clock.ts'
+import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
 import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import { type DestinationTopic, type RefusedConfig, refusalText, refusalWarnings } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
+import { missingPermission } from '../../../metadata/missing-permission.ts'
+import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import {
   acceptedConfigs,
   type ConfigChanges,
@@ -20,6 +23,7 @@ import type { ClusterCache } from '../cache/cluster-cache.ts'
 import type { ChangesInFlight } from '../changes-in-flight.ts'
 import type { Store } from '../members/members.ts'
 import { StoredValues } from '../stored-values.ts'
+import { termCheck } from './fence-rules.ts'
 
 type Configs = ReadonlyMap<string, string>
 
@@ -64,6 +68,8 @@ export interface ConfigFenceOptions {
   readonly store: Store
   readonly changes: Pick<ChangesInFlight, 'outlastLost'>
   readonly clock: Clock
+  /** The term in which this node is the link coordinator. */
+  readonly term: () => number | undefined
 }
 
 export class ConfigFence {
@@ -72,13 +78,15 @@ export class ConfigFence {
   readonly #cache: ClusterCache
   readonly #changes: ConfigFenceOptions['changes']
   readonly #clock: Clock
+  readonly #term: ConfigFenceOptions['term']
   readonly #fixed: Configs
   /** The partitions that are copying records without a key, which a compacted topic rejects. */
   readonly #suspended: StoredValues<true>
   readonly #topics = new Map<Uuid, TopicState>()
   readonly #limits = new Map<string, number>()
 
-  constructor({ cache, store, changes, clock }: ConfigFenceOptions) {
+  constructor({ cache, store, changes, clock, term }: ConfigFenceOptions) {
+    this.#term = term
     this.#changes = changes
     this.#cache = cache
     this.#clock = clock
@@ -132,6 +140,16 @@ export class ConfigFence {
     return { configs: configsWith((await acceptedConfigs(search, optional)).changes) }
   }
 
+  /** Why an existing topic cannot get the configs that a mirror needs. Changes nothing. */
+  async refusal(topic: DestinationTopic): Promise<string | undefined> {
+    if (!this.#cache.configs.of(topic.topicId))
+      return missingPermission({ operation: 'DESCRIBE_CONFIGS', resource: 'TOPIC', name: topic.name })
+    const changes = new Map([...requiredConfigs].filter(([key, value]) => this.#lacks(topic.topicId, key, value)))
+    const { errorCode, errorMessage } = changes.size > 0 ? await this.#cache.configs.validate(topic, changes) : {}
+    if (errorCode === undefined || errorCode === ErrorCode.NONE) return undefined
+    return explainFenceRefusal(errorMessage ?? errorName(errorCode), requiredConfigs)
+  }
+
   /** Resolves to the keys that it had to set again. */
   async restore(topic: DestinationTopic): Promise<string[]> {
     const { changed, refused } = await this.#converge(topic, () => this.#fixed)
@@ -147,6 +165,8 @@ export class ConfigFence {
       // The source keeps the records that it accepted before its limit was lowered.
       if (Number(this.#cache.config(topic.topicId, SIZE_LIMIT)?.value) > Number(wanted.get(SIZE_LIMIT)))
         wanted.delete(SIZE_LIMIT)
+      // With a limited retention, `delete` in the policy would delete the old records of a compacted topic.
+      if (RETENTION_KEYS.some(key => this.#lacks(topic.topicId, key, '-1'))) wanted.delete(POLICY)
       return wanted
     })
     requireAccepted(refused.filter(({ key }) => key === POLICY))
@@ -156,11 +176,10 @@ export class ConfigFence {
   async suspendCompaction(topic: DestinationTopic, partition: number, mayAlter: () => boolean): Promise<void> {
     await this.#suspended.put(`${topic.topicId}/${partition}`, true)
     const target = this.#target(topic, new Map([[POLICY, 'compact,delete']]))
-    const alter: ConfigTarget['alter'] = async changes => {
+    const permit = (): void => {
       if (!mayAlter()) throw new Error(`this node no longer mirrors ${topic.name}-${partition}`)
-      return await target.alter(changes)
     }
-    requireAccepted(await changeConfigs({ ...target, alter }, new Map([[POLICY, 'delete']])))
+    requireAccepted(await changeConfigs(checkedBy(permit, target), new Map([[POLICY, 'delete']])))
   }
 
   /** The link coordinator changes the policy at its next check. */
@@ -170,6 +189,7 @@ export class ConfigFence {
 
   /** Sets the intended configs, or the nearest that the cluster accepts. Resolves to warnings. */
   release(topic: DestinationTopic, intended: Configs): Promise<Warning[]> {
+    const assertTerm = termCheck(this.#term)
     return this.#stateOf(topic.topicId).queue.run(async () => {
       // A change without a response could arrive after the release, and override a config for good.
       await this.#changes.outlastLost()
@@ -177,7 +197,7 @@ export class ConfigFence {
       await this.#cache.configs.load(topic)
       const behind = new Set<number>()
       const { target, changes } = this.#planRelease(topic, intended, id => behind.add(id))
-      const refused = await changeConfigs(target, changes)
+      const refused = await changeConfigs(checkedBy(assertTerm, target), changes)
       this.releases.end(topic.topicId, refused)
       return [
         ...refusalWarnings(topic.name, refused),
@@ -215,6 +235,7 @@ export class ConfigFence {
     wantedNow: () => Configs,
   ): Promise<{ readonly changed: string[]; readonly refused: readonly RefusedConfig[] }> {
     const { queue, refusals } = this.#stateOf(topic.topicId)
+    const assertTerm = termCheck(this.#term)
     return queue.run(async () => {
       const wanted = [...wantedNow()]
       const missing = (): Configs => new Map(wanted.filter(([key, value]) => this.#lacks(topic.topicId, key, value)))
@@ -225,7 +246,7 @@ export class ConfigFence {
         String([...missing()].map(([key, value]) => [key, value, this.#cache.config(topic.topicId, key)?.value]))
       const known = refusals.get(inputOf())
       if (known) return { changed: [], refused: known.refused }
-      const target = this.#target(topic, overrides)
+      const target = checkedBy(assertTerm, this.#target(topic, overrides))
       const refused = await changeConfigs(target, changes)
       // The step through `compact` has led nowhere, and DeleteRecords needs `delete`.
       if (refused.some(({ key, kept }) => key === POLICY && kept === 'compact'))
@@ -274,6 +295,15 @@ export class ConfigFence {
     return state
   }
 }
+
+/** `permit` runs before each change, and throws to withhold it. */
+const checkedBy = (permit: () => void, target: ConfigTarget): ConfigTarget => ({
+  ...target,
+  async alter(changes) {
+    permit()
+    return await target.alter(changes)
+  },
+})
 
 function requireAccepted(refused: readonly RefusedConfig[]): void {
   if (refused.length > 0) throw new Error(refusalText(refused, 'keeps'))

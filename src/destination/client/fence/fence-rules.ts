@@ -1,6 +1,6 @@
 /** Which ACLs let a client write to a mirror, which keep it out, and which would lock the link out. */
 import { listed } from '../../../core/listed.ts'
-import { type AclBinding, type AclRefusal, coversName } from '../../../link/ports/index.ts'
+import { type AclBinding, type AclRefusal, coversName, NotLinkCoordinator } from '../../../link/ports/index.ts'
 import { AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from '../../../metadata/acl.ts'
 import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
 import { coversTopic } from '../cache/acl-cache.ts'
@@ -52,6 +52,9 @@ export const grantsWrite = ({ resourceType, permissionType, operation }: AclBind
   permissionType === AclPermission.ALLOW &&
   (operation === AclOperation.WRITE || operation === ALL_OPERATIONS)
 
+export const deniesWrite = (acl: AclBinding): boolean =>
+  acl.permissionType === AclPermission.DENY && grantsWrite({ ...acl, permissionType: AclPermission.ALLOW })
+
 /** A DENY for `User:*` would stop the link too, so the fence cannot counter such a grant. */
 export const grantsWriteToEveryone = (acl: AclBinding): boolean => grantsWrite(acl) && acl.principal === EVERYONE
 
@@ -96,4 +99,15 @@ export function lockedOutOf(
   if (acl.permissionType !== AclPermission.DENY || !appliesToLink) return undefined
   const own = ownResources.find(([type, name]) => acl.resourceType === type && coversName(acl, name))
   return own?.[1] ?? link.mirrors.find(topic => coversTopic(acl, topic))
+}
+
+/**
+ * Returns a check that throws once the present term has ended. A frozen node has a lease again as soon as it rejoins, so
+ * it would otherwise continue to change a topic that its successor has fenced or released meanwhile.
+ */
+export function termCheck(term: () => number | undefined): () => void {
+  const began = term()
+  return () => {
+    if (term() !== began) throw new NotLinkCoordinator('this node is no longer the link coordinator')
+  }
 }

@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ZERO_UUID } from '../../../core/uuid.ts'
+import { textsOf } from '../../../core/warnings.ts'
 import type { AclBinding } from '../../../link/ports/index.ts'
 import { AclPattern, ALL_OPERATIONS } from '../../../metadata/acl.ts'
 import { type AclAction, AclOperation, AclResource } from '../../../metadata/authorizer.ts'
@@ -43,7 +44,7 @@ const releaseBlocker = (destination: ClientDestination) =>
 const withdraw = (destination: ClientDestination) => destination.fence?.withdraw(() => false)
 
 const previewOf = async (destination: ClientDestination): Promise<string> =>
-  String(await destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined }))
+  String(textsOf(await destination.previewMirror({ topic: 'orders', configs: new Map(), source: undefined })))
 
 /** Makes the controller refuse a command, and returns the working one. */
 function refuse(t: TestContext, { node }: ClientBench, command: 'createAcls' | 'deleteAcls') {

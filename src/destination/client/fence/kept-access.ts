@@ -188,7 +188,7 @@ export class KeptAccess {
     const pattern = topicPattern(topic)
     const others = this.#othersOn(topic)
     const staying = others.filter(acl => !going.has(aclKey(acl)))
-    const isFenced = others.length === 0 && hasAclFence && allowsEveryone
+    const isFenced = staying.length === 0 && hasAclFence && allowsEveryone
     const isClosed = isFenced || others.length > 0 || coming.some(acl => coversTopic(acl, topic))
     const lacksAccess = grantee !== undefined && !ON_TOPICS.every(operation => isGranted(staying, grantee, operation))
     const grants = [

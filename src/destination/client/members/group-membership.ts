@@ -24,7 +24,8 @@ export class GroupMembership implements Membership {
   readonly #rosterWriter: RosterWriter
   readonly #changes = new Listeners()
   readonly #drains = new Set<Drain>()
-  readonly #tenures = new Map<string, { readonly topicId: Uuid; readonly partition: number; readonly tenure: Tenure }>()
+  /** By topic id and partition. */
+  readonly #tenures = new Map<Uuid, Map<number, Tenure>>()
   #lastTenureId = 0
   #incarnation: string = randomUuid()
   #restUrl = ''
@@ -79,16 +80,15 @@ export class GroupMembership implements Membership {
   }
 
   tenureOf(topicId: Uuid, partition: number): Tenure | undefined {
-    const key = `${topicId}-${partition}`
-    const known = this.#tenures.get(key)
-    if (known || !this.#roster || !this.owns(topicId, partition)) return known?.tenure
+    const known = this.#tenures.get(topicId)?.get(partition)
+    if (known || !this.#roster || !this.owns(topicId, partition)) return known
     const tenure = { id: ++this.#lastTenureId, isClean: this.#roster.isClean, sinceMs: this.#rosterSinceMs }
-    this.#tenures.set(key, { topicId, partition, tenure })
+    this.#tenures.set(topicId, (this.#tenures.get(topicId) ?? new Map()).set(partition, tenure))
     return tenure
   }
 
   forget(topicId: Uuid): void {
-    for (const [key, held] of this.#tenures) if (held.topicId === topicId) this.#tenures.delete(key)
+    this.#tenures.delete(topicId)
   }
 
   hasLease(): boolean {
@@ -201,7 +201,8 @@ export class GroupMembership implements Membership {
     if (roster?.sequence === previous?.sequence) return
     this.#rosterSinceMs = this.#options.clock.monotonicMs()
     const isNext = previous !== undefined && roster?.sequence === previous.sequence + 1
-    for (const [key, { topicId, partition }] of this.#tenures)
-      if (!isNext || !this.owns(topicId, partition)) this.#tenures.delete(key)
+    if (!isNext) this.#tenures.clear()
+    for (const [topicId, ofTopic] of this.#tenures)
+      for (const partition of ofTopic.keys()) if (!this.owns(topicId, partition)) ofTopic.delete(partition)
   }
 }

@@ -391,3 +391,14 @@ test('writes that wait behind a failing one end at their own deadline', async t 
   await bench.settled(Promise.all(writes))
   ok(bench.clock.monotonicMs() - beganMs < 20_000)
 })
+
+// The node waited for a minute, and then exited with nothing but INVALID_TIMESTAMP.
+test('a node whose clock is two hours ahead does not start, and names its clock', async t => {
+  const bench = await MembersBench.start(t)
+  const node = await bench.open(1)
+  t.mock.method(node.process.clock, 'nowMs', () => bench.clock.nowMs() + 2 * 3_600_000)
+  await rejects(bench.settled(node.start('http://node')), {
+    name: 'Refused',
+    message: /the node's clock .* is ahead of the broker's by 3600 s more than message.timestamp.after.max.ms/,
+  })
+})

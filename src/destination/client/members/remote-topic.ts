@@ -7,12 +7,16 @@ import { Backoff } from '../../../core/backoff.ts'
 import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
+import type { ApiError } from '../../../metadata/api-error.ts'
 import { isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
+import { isThrottled } from '../../../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { type ConfigChanges, createWithAccepted } from '../../accepted-configs.ts'
 import type { InternalTopic } from '../../internal-topics/internal-topic.ts'
 import { TopicWriter } from '../../internal-topics/topic-writer.ts'
+import { changeTopics, changeTopicsWithinQuota } from '../cache/controller-requests.ts'
 import type { Environment } from './environment.ts'
+import { countKafkaBrokers } from './kafka-brokers.ts'
 import { checkCode, Refused } from './refusals.ts'
 
 export interface RemoteTopicOptions extends Environment {
@@ -24,6 +28,10 @@ export interface RemoteTopicOptions extends Environment {
 
 const REPLICAS = 3
 const RETRY_DEADLINE_MS = 15_000
+
+/** Kafka's controller counts stopped brokers too, so an outage cannot cause this. A policy's minimum does not match. */
+const isShortOfBrokers = ({ errorCode, errorMessage }: ApiError): boolean =>
+  errorCode === ErrorCode.INVALID_REPLICATION_FACTOR && /only \d+ broker/.test(errorMessage ?? '')
 
 export class RemoteTopic implements InternalTopic {
   readonly name: string
@@ -92,28 +100,37 @@ export class RemoteTopic implements InternalTopic {
   }
 
   async #create(): Promise<void> {
-    const { client, name, cleanupPolicy, configs, logger } = this.#options
-    const replicationFactor = Math.min(REPLICAS, client.pool.brokers.length)
-    const create = async (optional: ConfigChanges, validateOnly: boolean) => {
-      const all = new Map([...optional, ['cleanup.policy', cleanupPolicy]])
-      const topics = [{ name, partitions: 1, replicationFactor, configs: all }]
-      const options = { validateOnly, timeoutMs: RETRY_DEADLINE_MS }
-      const [result] = await client.pool.sendToAny(connection => createTopics(connection, topics, options))
-      return result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
-    }
-    const durability = {
-      'min.insync.replicas': String(replicationFactor === REPLICAS ? 2 : 1),
-      'unclean.leader.election.enable': 'false',
-    }
-    const wanted = new Map(Object.entries({ ...durability, ...configs }))
-    const { errorCode, errorMessage, refused } = await createWithAccepted(wanted, create)
+    const { name, logger } = this.#options
+    const replicas = Math.min(REPLICAS, await countKafkaBrokers(this.#options))
+    let result = await this.#createWith(replicas)
+    // The controller places no replica on a cordoned broker, such as a joined node that has not revealed itself.
+    for (let fewer = replicas - 1; fewer > 0 && isShortOfBrokers(result); fewer--)
+      result = await this.#createWith(fewer)
+    const { errorCode, errorMessage, refused } = result
     for (const { key, wanted: value, reason } of refused)
       logger.warn('the destination refuses a config of an internal topic', { topic: name, key, value, reason })
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
     const reason = isRefusal(errorCode)
       ? missingPermission({ operation: 'CREATE', resource: 'TOPIC', name })
       : (errorMessage ?? errorName(errorCode))
-    throw new Refused(`${name} could not be created: ${reason}`)
+    throw new (isThrottled(result) ? Error : Refused)(`${name} could not be created: ${reason}`)
+  }
+
+  #createWith(replicationFactor: number): ReturnType<typeof createWithAccepted> {
+    const { client, name, cleanupPolicy, configs } = this.#options
+    const create = async (optional: ConfigChanges, validateOnly: boolean) => {
+      const all = new Map([...optional, ['cleanup.policy', cleanupPolicy]])
+      const topics = [{ name, partitions: 1, replicationFactor, configs: all }]
+      const [result] = await (validateOnly ? changeTopics : changeTopicsWithinQuota)(client, (to, signal) =>
+        createTopics(to, topics, { validateOnly, timeoutMs: RETRY_DEADLINE_MS, signal }),
+      )
+      return result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
+    }
+    const durability = {
+      'min.insync.replicas': String(replicationFactor === REPLICAS ? 2 : 1),
+      'unclean.leader.election.enable': 'false',
+    }
+    return createWithAccepted(new Map(Object.entries({ ...durability, ...configs })), create)
   }
 
   /** An operator may have created the topic. Retention would silently delete links and producer ids. */

@@ -134,6 +134,7 @@ export class SharedState {
       },
       onChanged: listener => this.#leadershipChanges.add(listener),
       reached: position => replica.reached(position),
+      caughtUp: () => replica.catchUp(),
     }
   }
 

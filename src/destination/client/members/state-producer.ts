@@ -6,6 +6,7 @@ import {
   type Producer,
   type SendInVersions,
 } from '../../../client/transaction-requests.ts'
+import { clockRefusal } from '../../../client/wrong-clock.ts'
 import { Backoff } from '../../../core/backoff.ts'
 import { sleep } from '../../../core/clock.ts'
 import { offsetFromWire, offsetToWire } from '../../../core/offset.ts'
@@ -76,7 +77,8 @@ export class StateProducer {
     )
     checkCode('AddPartitionsToTxn', added.errorCode, permission)
     const connection = await this.#environment.client.connections.to(leader)
-    const topicData = [{ name, partitionData: [{ index: 0, records: this.#batchOf(records) }] }]
+    const timestamp = BigInt(this.#environment.clock.nowMs())
+    const topicData = [{ name, partitionData: [{ index: 0, records: this.#batchOf(records, timestamp) }] }]
     const { response } = await connection.send(
       ProduceApi,
       { transactionalId: this.#onTransactions.name, acks: ACKS_ALL, timeoutMs, topicData },
@@ -85,6 +87,8 @@ export class StateProducer {
     const result = response.responses[0]?.partitionResponses[0]
     if (result?.errorCode === ErrorCode.MESSAGE_TOO_LARGE)
       throw new Refused(`a change is too large for ${name}: raise max.message.bytes of that topic`)
+    const wrongClock = clockRefusal(result, timestamp)
+    if (wrongClock !== undefined) throw new Refused(`${name} cannot be written: ${wrongClock}`)
     checkCode(`Produce for ${name}`, result?.errorCode, permission)
     this.#sequence = incrementSequence(this.#sequence, records.length)
     return offsetFromWire(result?.baseOffset ?? -1n)
@@ -120,8 +124,7 @@ export class StateProducer {
     return { transactionalId: this.#onTransactions.name, ...this.#producer }
   }
 
-  #batchOf(records: readonly StateRecord[]): Buffer {
-    const timestamp = BigInt(this.#environment.clock.nowMs())
+  #batchOf(records: readonly StateRecord[], timestamp: bigint): Buffer {
     const bytes = records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
     return buildBatch({
       ...this.#producer,

@@ -1,6 +1,8 @@
 /** From the batches of a source to the statement of a dry run. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf, type Warning } from '../../../core/warnings.ts'
 import { batchAt } from '../../../link/fakes/engine-fixture.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { type FillAbilities, type PlannedCopy, previewCopy } from './mirror-preview.ts'
@@ -17,11 +19,13 @@ const abilities: FillAbilities = {
 const dense: SourceSample = { offsets: 1e6, bytes: 1e8, gapOffsets: 0, gaps: 0, isComplete: false, largestShare: 1 }
 const sparse: SourceSample = { ...dense, offsets: 1e9, gapOffsets: 1e9, gaps: 1000 }
 
-const statement = (copy: Partial<PlannedCopy>, more: Partial<FillAbilities> = {}): string =>
+const preview = (copy: Partial<PlannedCopy>, more: Partial<FillAbilities> = {}): Warning[] =>
   previewCopy(
     { topic: 'orders', startOffsets: [0], sample: dense, isCompacted: false, usesLogAppendTime: false, ...copy },
     { ...abilities, ...more },
-  ).join(' ')
+  )
+
+const statement = (...of: Parameters<typeof preview>): string => textsOf(preview(...of)).join(' ')
 
 const sampleOf = (ends: number[], read: (offset: number) => Buffer[]): Promise<SourceSample> =>
   sampleSource({
@@ -96,4 +100,11 @@ test('many small gaps take longer at a distant destination', () => {
 test('a topic with gaps cannot be exact without a filler, and one without gaps only until it has one', () => {
   match(statement({ sample: sparse }, { mayWriteMarkers: false }), /cannot be exact.*Alter on the cluster/)
   match(statement({}, { policy: { gaps: 'none', tombstones: false } }), /exact only until.*A sample has none/)
+})
+
+test('only costs and limits have the code of a warning that needs attention', () => {
+  const codes = (...of: Parameters<typeof preview>) => preview(...of).map(({ code }) => code)
+  deepEqual(codes({}), ['MIRROR_EXACT'])
+  deepEqual(codes({ startOffsets: [5] }), ['MIRROR_EXACT', 'MIRROR_PREVIEW'])
+  for (const sample of [dense, sparse]) deepEqual(codes({ sample }, { mayWriteMarkers: false }), ['MIRROR_PREVIEW'])
 })

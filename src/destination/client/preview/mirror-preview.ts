@@ -1,5 +1,6 @@
 /** The statement of a dry run: whether a mirror can be exact, and what its first copy costs the destination. */
 import { durationText } from '../../../core/duration-text.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { FillPolicy } from '../append/writer-ports.ts'
 import { MARKER_EFFECTS } from './marker-effects.ts'
 import { type SourceSample, sum } from './source-sample.ts'
@@ -35,14 +36,15 @@ const TOMBSTONES_PER_SECOND = 1_400_000
 /** The work of the node and the leader for a gap and the batch after it. */
 const GAP_MS = 6
 
-export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string[] {
+export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): Warning[] {
   const { topic, startOffsets, sample, usesLogAppendTime } = copy
   const remedy = gapRemedy(abilities)
   if (remedy !== undefined && sample.gapOffsets > 0)
-    return [
+    return coded(
+      'MIRROR_PREVIEW',
       `"${topic}" cannot be exact. About ${counted(sample.gapOffsets)} of its source offsets have no committed ` +
         `record, and the mirror would fail at the first of them. ${remedy}.`,
-    ]
+    )
   const verdict =
     remedy === undefined
       ? `"${topic}" can be exact: every committed record gets its source offset.`
@@ -58,7 +60,11 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): string
   ]
   if (copy.isBrief && remedy === undefined && costs.length === 0) return []
   const basis = sample.isComplete ? '' : ', estimated from a sample'
-  return [verdict, `Its records take about ${size(sample.bytes)} per replica${basis}.`, ...costs]
+  const statement = `${verdict} Its records take about ${size(sample.bytes)} per replica${basis}.`
+  return [
+    ...coded(remedy === undefined ? 'MIRROR_EXACT' : 'MIRROR_PREVIEW', statement),
+    ...coded('MIRROR_PREVIEW', costs.length > 0 && `Mirror topic "${topic}": ${costs.join(' ')}`),
+  ]
 }
 
 /** Undefined if nothing suggests that the mirror will get markers. */

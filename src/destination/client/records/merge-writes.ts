@@ -1,7 +1,14 @@
 /** Joins small batches into large ones, because a Produce request takes only one batch per partition. */
 import { type Compression, compressionOf, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
-import { attributesAt, HEADER_BYTES, maxTimestampAt, recordCountAt } from '../../../protocol/batches/batch-layout.ts'
+import {
+  at,
+  attributesAt,
+  HEADER_BYTES,
+  int64At,
+  maxTimestampAt,
+  recordCountAt,
+} from '../../../protocol/batches/batch-layout.ts'
 import type { Codec } from '../../../protocol/batches/compression/codecs.ts'
 import { joinInto, type Recompression, sizeOf } from '../../../protocol/batches/recompress.ts'
 import { repackedBytesMax, repackRecords } from '../../../protocol/batches/repack-records.ts'
@@ -139,7 +146,10 @@ async function mergedBatches(
   const compressed = writes.find(write => codecOf(write) !== 'none')
   const codec = compressed ? codecOf(compressed) : 'none'
   if (codec === 'none') {
-    const headers = parts.map(bytes => readBatchHeader(bytes, 0))
+    const headers = writes.map(({ bytes, count }) => ({
+      baseTimestamp: int64At(bytes, at.baseTimestamp),
+      recordCount: count,
+    }))
     const sections = parts.map(bytes => bytes.subarray(HEADER_BYTES))
     return repackRecords(headers, sections, { batchBytesMax, allocate: tools.allocate })
   }

@@ -3,15 +3,14 @@
  * Pure.
  */
 import assert from 'node:assert/strict'
+import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
 import {
-  type BatchHeader,
   type Compression,
   compressionOf,
-  isControl,
+  readBatchHeader,
   usesLogAppendTime,
 } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
-import { HEADER_BYTES, maxTimestampAt, recordCountAt } from '../../../protocol/batches/batch-layout.ts'
+import { attributesAt, HEADER_BYTES, maxTimestampAt } from '../../../protocol/batches/batch-layout.ts'
 import {
   buildRawBatch,
   type RawRecord,
@@ -57,27 +56,36 @@ export interface PlanOptions {
  */
 export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[] {
   const { fromOffset, batchBytesMax, reencodesWith, isolatesFirst } = options
-  const all = [...batchesIn(batches)]
-  assert(!all.some(isControl), 'markers are not mirrored')
-  const headers = all.filter(header => header.recordCount > 0 && header.lastOffset >= fromOffset)
-  const isUsable = (header: BatchHeader): boolean =>
-    reencodesWith === undefined &&
-    !(isolatesFirst && header === headers[0]) &&
-    header.recordCount === header.lastOffsetDelta + 1 &&
-    header.baseOffset >= fromOffset &&
-    !usesLogAppendTime(header) &&
-    (header.sizeBytes <= batchBytesMax || header.recordCount === 1)
   const plan = new Plan(options)
-  for (const header of headers) {
-    if (isUsable(header)) {
-      plan.addBatch(header.baseOffset, bytesOfBatch(batches, header))
+  const cursor = new BatchCursor()
+  let mustSplit = isolatesFirst === true
+  let endOffset = fromOffset
+  for (let position = 0; ; position += cursor.sizeBytes) {
+    const found = cursor.moveTo(batches, position)
+    assert(found !== 'invalid', 'the records of an invalid batch would be planned as an offset gap')
+    if (found !== 'whole') break
+    const { baseOffset, lastOffset, recordCount, sizeBytes } = cursor
+    assert(!cursor.isControl, 'markers are not mirrored')
+    endOffset = Math.max(fromOffset, lastOffset + 1)
+    if (recordCount <= 0 || lastOffset < fromOffset) continue
+    const isUsable =
+      reencodesWith === undefined &&
+      !mustSplit &&
+      recordCount === lastOffset - baseOffset + 1 &&
+      baseOffset >= fromOffset &&
+      !usesLogAppendTime({ attributes: attributesAt(batches, position) }) &&
+      (sizeBytes <= batchBytesMax || recordCount === 1)
+    mustSplit = false
+    if (isUsable) {
+      plan.addBatch(cursor)
       continue
     }
+    const header = readBatchHeader(batches, position)
     const compression = reencodesWith ?? compressionOf(header)
     for (const record of rawRecordsIn(batches, header))
       if (record.offset >= fromOffset) plan.addRecord(record, compression)
   }
-  return plan.endAt(options.nextOffset ?? Math.max(fromOffset, (all.at(-1)?.lastOffset ?? -1) + 1))
+  return plan.endAt(options.nextOffset ?? endOffset)
 }
 
 /** Collects the writes. Single records wait in a run until it is interrupted or fills a batch. */
@@ -97,10 +105,10 @@ class Plan {
     this.#batchBytesMax = batchBytesMax
   }
 
-  addBatch(baseOffset: number, bytes: Buffer): void {
+  addBatch({ buffer, position, sizeBytes, baseOffset, recordCount, timestampMs }: BatchCursor): void {
     this.#closeRun()
     this.#skipTo(baseOffset)
-    this.#push(bytes, recordCountAt(bytes, 0))
+    this.#push(buffer.subarray(position, position + sizeBytes), recordCount, timestampMs)
   }
 
   addRecord(record: RawRecord, compression: Compression): void {
@@ -126,7 +134,8 @@ class Plan {
     if (this.#run.length === 0) return
     const bytes = buildRawBatch(this.#run, this.#compression)
     // A codec can enlarge its input. The run was sized to fit without one.
-    this.#push(bytes.length > this.#runBytes ? buildRawBatch(this.#run, 'none') : bytes, this.#run.length)
+    const fitting = bytes.length > this.#runBytes ? buildRawBatch(this.#run, 'none') : bytes
+    this.#push(fitting, this.#run.length, Number(maxTimestampAt(fitting, 0)))
     this.#run = []
     this.#runBytes = HEADER_BYTES
     this.#compression = 'none'
@@ -138,8 +147,7 @@ class Plan {
     this.#end = offset
   }
 
-  #push(bytes: Buffer, count: number): void {
-    const maxTimestamp = Number(maxTimestampAt(bytes, 0))
+  #push(bytes: Buffer, count: number, maxTimestamp: number): void {
     this.#writes.push({ kind: 'batch', baseOffset: this.#end, count, bytes, maxTimestamp })
     this.#end += count
   }

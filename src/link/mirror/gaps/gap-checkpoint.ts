@@ -23,6 +23,10 @@ export class GapCheckpoint {
     this.#clock = clock
   }
 
+  get isStored(): boolean {
+    return this.#ledger.gaps !== undefined
+  }
+
   /** The source broker whose offset gaps were passed before the keys were checked. */
   get uncheckedReplica(): number | undefined {
     const stored = this.#ledger.gaps

@@ -109,10 +109,13 @@ export class GapGuard {
     const { log } = this.#options.copies
     const { logStartOffset, logEndOffset } = log.state()
     const isSourceIdle = verified.bytes === 0 && response.highWatermark === this.#last?.highWatermark
-    await this.#follow(response, logEndOffset)
+    this.#follow(response)
+    // Most responses need no write, and each `await` would cost more than the checks.
+    if (this.#checkpoint.isStored) await this.#checkStored(response, logEndOffset)
+    this.#resume(response)
     let records = response.records.subarray(0, verified.bytes)
     const isCaughtUp = verified.nextOffset >= response.highWatermark
-    if (await this.#background?.conclude(records)) this.#keys = 'done'
+    if (this.#background && (await this.#background.conclude(records))) this.#keys = 'done'
     if (this.#keys === 'owed')
       this.#background?.start(signal => this.#auditInBackground(response, signal), { isSourceIdle })
     const isOwed = this.#keys === 'owed' && isCaughtUp && !this.#background
@@ -137,7 +140,8 @@ export class GapGuard {
     }
     this.#pace.onMirrored(verified.bytes)
     if (isCaughtUp) this.#onCaughtUp(response.receivedMs)
-    await this.#store(response, { isCaughtUp, offset: verified.nextOffset })
+    const storing = this.#store(response, { isCaughtUp, offset: verified.nextOffset })
+    if (storing) await storing
     const isPending = this.#hasPendingRepairs
     // Placeholders are no offset gaps, but the audit has counted them as room for its repairs.
     if (!verified.hasGaps && !isPending) return { records, isRepaired: false }
@@ -152,8 +156,8 @@ export class GapGuard {
     this.#pace.onCaughtUp()
   }
 
-  /** Notes where the response came from, and takes up what was stored before an interruption. */
-  async #follow(response: FetchedBatches, logEndOffset: number): Promise<void> {
+  /** Notes where the response came from. */
+  #follow(response: FetchedBatches): void {
     const { replica, leaderEpoch, isFromLeader, highWatermark } = response
     const last = this.#last
     // Each replica of the source is compacted on its own.
@@ -161,32 +165,40 @@ export class GapGuard {
     const hasLeftFollower = last && !last.isFromLeader && last.replica !== replica
     if (hasLeftFollower || this.#checkpoint.isOfOtherReplica(response)) this.#lag = 'of-other-replica'
     this.#last = { replica, leaderEpoch, isFromLeader, highWatermark }
+  }
+
+  async #checkStored(response: FetchedBatches, logEndOffset: number): Promise<void> {
+    const { replica } = response
     await this.#checkpoint.validate(response, logEndOffset)
     const unchecked = this.#checkpoint.uncheckedReplica
     if (unchecked !== undefined && unchecked !== replica)
       await this.#options.report('lost_tombstone', otherReplicaMessage(unchecked, replica))
+  }
+
+  /** Takes up what was stored before an interruption. */
+  #resume(response: FetchedBatches): void {
     if (this.#coverage.kind === 'interrupted') {
       this.#coverage = resumedCoverage(this.#checkpoint.safeAtMs())
-      if (unchecked !== undefined) this.#keys = 'owed'
+      if (this.#checkpoint.uncheckedReplica !== undefined) this.#keys = 'owed'
     }
     if (this.#pace.onResponse(response)) this.#background ??= new BackgroundAudit(this.#options)
   }
 
   /** A gap may be passed only after the stored state stops claiming that it is checked. */
-  async #store(
+  #store(
     response: FetchedBatches,
     { isCaughtUp, offset }: { isCaughtUp: boolean; offset: number },
-  ): Promise<void> {
+  ): Promise<void> | undefined {
     const { copies, compaction } = this.#options
     const coverage = this.#coverage
-    if (this.#keys === 'owed') return await this.#checkpoint.saveUnchecked(response.replica)
-    if (this.#hasPendingRepairs || this.#checkpoint.uncheckedReplica !== undefined)
-      return await this.#checkpoint.revoke()
+    if (this.#keys === 'owed') return this.#checkpoint.saveUnchecked(response.replica)
+    if (this.#hasPendingRepairs || this.#checkpoint.uncheckedReplica !== undefined) return this.#checkpoint.revoke()
     const { logStartOffset, logEndOffset } = copies.log.state()
-    if (logStartOffset === logEndOffset || this.#expected.length > 0 || !('sinceMs' in coverage)) return
+    if (logStartOffset === logEndOffset || this.#expected.length > 0 || !('sinceMs' in coverage)) return undefined
     // Whatever the leader lacked then is new on every replica. A follower may have been behind.
     const replica = isCaughtUp && response.isFromLeader ? ANY_REPLICA : response.replica
     this.#checkpoint.offer({ atMs: coverage.sinceMs, offset, replica, leaderEpoch: response.leaderEpoch }, compaction())
+    return undefined
   }
 
   /** Aborts the transactions that may have ended between the mirror's log end and `next`, which the source deleted. */

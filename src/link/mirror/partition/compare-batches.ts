@@ -7,6 +7,7 @@ import { type BatchHeader, readBatchHeader } from '../../../protocol/batches/bat
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
 import { type LogComparison, type ReadableLog, type SourceCluster, SourceError } from '../../ports/index.ts'
+import { CommittedEnd } from './committed-end.ts'
 import { compareRecordRange, isSameBytes, type RangeComparison } from './match-records.ts'
 
 /** The two copies of one partition. */
@@ -16,6 +17,8 @@ export interface BothCopies {
   readonly partition: number
   readonly log: ReadableLog
   readonly comparison: LogComparison
+  /** Batches below this offset are compared by record, whatever `comparison` says. */
+  readonly rebatchedEnd?: number | undefined
   readonly isCompacted?: boolean
   readonly signal?: AbortSignal | undefined
 }
@@ -70,7 +73,7 @@ const comparisons: Record<LogComparison, typeof compareByCrc> = { batch: compare
 
 /** Like `compareBatch`, but also returns the offset to continue at. Rejects with SourceError. */
 export const compareAndAdvance: typeof compareByCrc = (copies, ours, bounds) =>
-  comparisons[copies.comparison](copies, ours, bounds)
+  comparisons[ours.lastOffset < (copies.rebatchedEnd ?? 0) ? 'record' : copies.comparison](copies, ours, bounds)
 
 async function compareByCrc(
   copies: BothCopies,
@@ -126,7 +129,8 @@ export async function divergenceFrom(copies: BothCopies, fromOffset: number): Pr
   return difference && `at offset ${difference.offset}, ${difference.message}`
 }
 
-function compareCommitted(
+/** Rejects with SourceError, or an error of the local log. */
+export function compareCommitted(
   { source, sourceTopic, partition, log, isCompacted, signal }: BothCopies,
   { from, to, latest }: { readonly from: number; readonly to: number; readonly latest: number },
 ): Promise<RangeComparison> {
@@ -134,7 +138,10 @@ function compareCommitted(
   const range = { maxBytes, isolation: 'read_committed', signal } as const
   const ends = {
     source: { read: (offset: number) => source.readBatches(sourceTopic, partition, { ...range, offset }) },
-    mirror: { read: (offset: number) => log.readBatches({ offset, maxBytes }) },
+    mirror: new CommittedEnd({
+      read: async offset =>
+        offset < log.state().logEndOffset ? log.readBatches({ offset, maxBytes }) : Buffer.alloc(0),
+    }),
   }
   const compactedEnd = isCompacted ? latest : undefined
   return compareRecordRange(ends, { from: Math.max(from, log.state().logStartOffset), to, compactedEnd })

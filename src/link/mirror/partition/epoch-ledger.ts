@@ -5,6 +5,7 @@ import type { DesiredState } from '../../state/desired-state.ts'
 import { epochsRefusal } from '../../state/proposal-rules.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'
 import type { EpochRange, GapState, SourceEpochsRecord } from '../../state/records/source-epochs-record.ts'
+import { sourceEpochsKey, stateKeyText } from '../../state/records/state-key.ts'
 import type { StateJournal } from '../../state/state-journal.ts'
 
 /** Ranges kept per partition; the oldest go first, then a comparison with old offsets needs CRCs. */
@@ -35,6 +36,7 @@ export function endOfEpoch(ranges: readonly EpochRange[], epoch: number, logEndO
 
 export class EpochLedger {
   readonly #key: LedgerKey
+  readonly #keyText: string
   readonly #desired: DesiredState
   readonly #journal: StateJournal
   readonly #recordsLed: boolean
@@ -43,6 +45,7 @@ export class EpochLedger {
 
   constructor(key: LedgerKey, options: LedgerOptions) {
     this.#key = key
+    this.#keyText = stateKeyText(sourceEpochsKey(key.topicId, key.partition, key.sourceClusterId))
     this.#desired = options.desired
     this.#journal = options.journal
     this.#recordsLed = options.recordsLed
@@ -55,7 +58,17 @@ export class EpochLedger {
 
   /** Source epoch of the last mirrored batch. */
   lastEpoch(logEndOffset: number): number | undefined {
-    return this.ranges(logEndOffset).at(-1)?.epoch
+    return this.#recorded().findLast(range => range.firstOffset < logEndOffset)?.epoch
+  }
+
+  /** True if `extend` has nothing to write. */
+  covers(added: readonly EpochRange[], log: { readonly logEndOffset: number; readonly leaderEpoch: number }): boolean {
+    const isInLog = (range: EpochRange): boolean => range.firstOffset < log.logEndOffset
+    return added.length === 0 && this.#recorded().every(isInLog) && this.#hasLed(log.leaderEpoch)
+  }
+
+  #hasLed(leaderEpoch: number): boolean {
+    return !this.#recordsLed || this.#ledEpochs.includes(leaderEpoch)
   }
 
   /**
@@ -67,8 +80,7 @@ export class EpochLedger {
     added: readonly EpochRange[],
     log: { readonly logStartOffset: number; readonly logEndOffset: number; readonly leaderEpoch: number },
   ): Promise<void> {
-    const isLedKnown = (): boolean => !this.#recordsLed || this.#ledEpochs.includes(log.leaderEpoch)
-    if (added.length === 0 && this.ranges(log.logEndOffset).length === this.#recorded().length && isLedKnown()) return
+    if (this.covers(added, log)) return
     await this.#write(() => {
       const known = this.ranges(log.logEndOffset)
       // A range is dead when the next one begins at or below the log start.
@@ -76,7 +88,9 @@ export class EpochLedger {
         (_, index) => (known[index + 1]?.firstOffset ?? Number.MAX_SAFE_INTEGER) > log.logStartOffset,
       )
       const ranges = [...alive, ...(added[0]?.epoch === known.at(-1)?.epoch ? added.slice(1) : added)].slice(-rangesMax)
-      const ledEpochs = isLedKnown() ? this.#ledEpochs : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
+      const ledEpochs = this.#hasLed(log.leaderEpoch)
+        ? this.#ledEpochs
+        : [...this.#ledEpochs, log.leaderEpoch].slice(-ledEpochsMax)
       return { ranges, ledEpochs }
     })
   }
@@ -96,8 +110,7 @@ export class EpochLedger {
   }
 
   get gaps(): GapState | undefined {
-    const { topicId, partition, sourceClusterId } = this.#key
-    return this.#desired.gapState(topicId, partition, sourceClusterId)
+    return this.#desired.sourceEpochs(this.#keyText)?.gaps
   }
 
   /** Resolves when the state is durable. */
@@ -129,12 +142,10 @@ export class EpochLedger {
   }
 
   get #ledEpochs(): readonly number[] {
-    const { topicId, partition, sourceClusterId } = this.#key
-    return this.#desired.ledEpochs(topicId, partition, sourceClusterId)
+    return this.#desired.sourceEpochs(this.#keyText)?.ledEpochs ?? []
   }
 
   #recorded(): readonly EpochRange[] {
-    const { topicId, partition, sourceClusterId } = this.#key
-    return this.#desired.epochRanges(topicId, partition, sourceClusterId)
+    return this.#desired.sourceEpochs(this.#keyText)?.ranges ?? []
   }
 }

@@ -49,7 +49,7 @@ export class LagClock {
    * because the response may have waited in the network, or in the socket of a frozen process.
    */
   seen({ highWatermark, sentMs, receivedMs }: Pick<FetchedBatches, 'highWatermark' | 'sentMs' | 'receivedMs'>): void {
-    this.#suspensions?.check()
+    if (receivedMs !== this.#seenAtMs) this.#suspensions?.check()
     this.#seenAtMs = receivedMs
     const last = this.#samples.at(-1)
     if (last?.highWatermark === highWatermark) last.atMs = Math.max(last.atMs, sentMs)

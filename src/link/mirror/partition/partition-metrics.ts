@@ -241,6 +241,11 @@ export class PartitionMetrics {
     this.#throttledAtMs = atMs
   }
 
+  /** A fetch found nothing new. The quiet time before it would otherwise count as lag during the next append. */
+  unchanged(atMs: number): void {
+    this.#assumeCaughtUpUntil(atMs)
+  }
+
   /** A partition that already saw nothing of its source keeps its time lag, which would otherwise start again at 0. */
   #assumeCaughtUpUntil(atMs: number): void {
     if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs

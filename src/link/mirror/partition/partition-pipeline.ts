@@ -62,6 +62,11 @@ export class PartitionPipeline {
     return this.#abort !== undefined && this.#sink?.ended !== true
   }
 
+  /** True if `attach` or `start` would open the log again. */
+  get isSuperseded(): boolean {
+    return this.#log?.isSuperseded === true
+  }
+
   /** Stops the pipeline and starts it again. False if it is not wanted, or the previous restart is still stopping. */
   restart(): boolean {
     if (this.#restarting || !this.isWanted) return false
@@ -94,7 +99,7 @@ export class PartitionPipeline {
   /** Opens the log only for its metrics. If that fails, the next `start` opens it. */
   async attach(): Promise<void> {
     await this.#queue.run(async () => {
-      if (this.#log) return
+      if (this.#log && !this.isSuperseded) return
       try {
         this.#attached(await this.#options.openLog())
       } catch (error) {
@@ -117,7 +122,7 @@ export class PartitionPipeline {
     const backoff = new Backoff({ initialMs: 50, maxMs: 5000, random })
     while (!signal.aborted) {
       try {
-        const log = this.#log ?? (await this.#options.openLog())
+        const log = this.#log && !this.isSuperseded ? this.#log : await this.#options.openLog()
         this.#supervise(log, signal)
         await beginLog(log, startOffset)
         this.#attached(log)

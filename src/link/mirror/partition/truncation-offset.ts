@@ -24,9 +24,13 @@ export interface TruncationOffset {
  * `limit` is the recorded end of the records that both clusters have. Resolves to a reason if no common offset can be
  * proved. Rejects with SourceError.
  */
-export async function findTruncationOffset(copies: BothCopies, limit: number): Promise<TruncationOffset | string> {
+export async function findTruncationOffset(
+  copies: BothCopies,
+  limit: number,
+  known?: SourceBounds,
+): Promise<TruncationOffset | string> {
   const { logStartOffset, logEndOffset } = copies.log.state()
-  const bounds = await queryBounds(copies)
+  const bounds = known ?? (await queryBounds(copies))
   const upTo = Math.min(limit, logEndOffset, bounds.latest)
   if (upTo < logStartOffset)
     return `the local log starts at offset ${logStartOffset}, but the records common to both clusters end at ${upTo}`

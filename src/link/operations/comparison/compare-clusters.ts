@@ -30,7 +30,7 @@ export interface Compared {
 
 const WARNINGS_MAX = 10
 
-const notCompared = (subject: string, what: string, error: unknown): Finding => ({
+export const notCompared = (subject: string, what: string, error: unknown): Finding => ({
   ...finding('WARNING', subject, `${what} could not be compared: ${messageOf(error)}`),
   code: 'NOT_COMPARED',
 })

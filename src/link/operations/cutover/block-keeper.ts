@@ -10,6 +10,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, SourceBlock, UnblockRequest, UnblockResult } from '../../api/cutover-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { SourceError } from '../../ports/index.ts'
+import { fencedWritersOf } from '../../remote/status/source-chain.ts'
 import {
   asUnavailable,
   type OperationContext,
@@ -67,16 +68,23 @@ export class BlockKeeper {
 
   async #check(linkId: Uuid, cutover: CutoverRecord): Promise<void> {
     const { desired, linkChanges, clock, logger } = this.#context
-    const { source } = requireRunning(this.#context, linkId)
+    const { source, status } = requireRunning(this.#context, linkId)
     const checked = await withDeadline(clock, CHECK_TIMEOUT_MS, signal =>
       checkedBlocks({ linkId, source, signal }, cutover.blocks),
     )
-    if (checked.every((block, index) => block.isMissing === cutover.blocks[index]?.isMissing)) return
-    // The operator may delete their own DENY from a topic that is still mirrored.
-    const blocks = checked.filter(
-      ({ isMissing, createsDeny, mirrorTopic }) =>
-        !isMissing || createsDeny || isInProgress(cutover) || desired.mirror(linkId, mirrorTopic)?.state === 'STOPPED',
-    )
+    const mayEnd = !isInProgress(cutover) && checked.some(({ isMissing }) => isMissing)
+    const view = mayEnd ? await status.recent() : undefined
+    const hasEnded = ({ isMissing, createsDeny, mirrorTopic, sourceTopic }: SourceBlock): boolean => {
+      if (!view || !isMissing) return false
+      const record = desired.mirror(linkId, mirrorTopic)
+      // The operator may delete their own DENY from a topic that is still mirrored. A reverse lifts the link's.
+      if (record?.state !== 'STOPPED' && (!createsDeny || record?.convertedMs !== undefined)) return true
+      // The source has become a mirror, whose write fence has replaced the block.
+      return fencedWritersOf(view, sourceTopic) !== undefined
+    }
+    const blocks = checked.filter(block => !hasEnded(block))
+    const isSame = (block: SourceBlock, index: number) => block.isMissing === cutover.blocks[index]?.isMissing
+    if (blocks.length === checked.length && checked.every(isSame)) return
     await linkChanges.update(linkId, link => {
       if (link.cutover !== cutover) return link
       const topics = blocks.filter(({ isMissing }) => isMissing).map(({ sourceTopic }) => sourceTopic)

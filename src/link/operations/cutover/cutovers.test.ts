@@ -9,7 +9,7 @@ import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture } from '../../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, syncing } from '../../fakes/groups-fixture.ts'
 import { SourceError } from '../../ports/index.ts'
-import { allowEveryone, denyWrites, markerOf, withoutWriteBlocks } from '../../tasks/acls/write-block-acls.ts'
+import { allowEveryone, denyWrites, markerOf, withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import { checkWriteBlock } from './access-checks.ts'
 import { TRANSACTIONAL_ID_CONSEQUENCE } from './transactional-ids-check.ts'
 
@@ -195,6 +195,19 @@ test('the marker that ends an open transaction is no bypass', async () => {
   deepEqual([view(fixture).state, view(fixture).topics[0]?.endOffsets], ['COMPLETED', [12, 4]])
 })
 
+test('on a bidirectional link, a cutover waits for a transaction that has only added a partition', async () => {
+  const fixture = await mirroring({ ...syncing, 'link.mode': 'BIDIRECTIONAL' })
+  const unrelated = { transactionalId: 'audit-1', topics: ['audit'] }
+  fixture.source.admin.transactions = [unrelated, { transactionalId: 'billing-1', topics: ['orders'] }]
+  await begin(fixture)
+  await run(fixture, 4)
+  equal(status(fixture), 'ACTIVE')
+  match(JSON.stringify(view(fixture)), /billing-1.* is open in source topic/)
+  fixture.source.admin.transactions = [unrelated]
+  await run(fixture, 4)
+  equal(view(fixture).state, 'COMPLETED')
+})
+
 test('without an authorizer, a cutover waits until the topics have been quiet for 10 seconds', async () => {
   const fixture = await mirroring()
   fixture.source.acls = { kind: 'security-disabled' }
@@ -279,6 +292,19 @@ for (const [timeoutMs, expected] of [
       }
     })
 
+test('the readiness report compares the configs that the destination has now, or fails', async () => {
+  const fixture = await mirroring()
+  const findings = async () =>
+    JSON.stringify((await fixture.engine.cutovers.check('west', all)).checks.find(({ name }) => name === 'configs'))
+  fixture.source.topics.get('orders')?.configs.set('retention.ms', { value: '1000', overridden: true })
+  fixture.cluster.onConfigRefresh = topicId => fixture.cluster.alterConfigs(topicId, new Map([['retention.ms', '77']]))
+  match(await findings(), /retention.ms is 1000 at the source and 77 at the destination/)
+  fixture.cluster.onConfigRefresh = () => {
+    throw new Error('no broker responds')
+  }
+  match(await findings(), /FAILED.*could not run: no broker responds/)
+})
+
 test('the readiness report names what would affect clients, and only strict mode fails for it', async () => {
   const fixture = await mirroring(syncing)
   fixture.source.acls = { kind: 'acls', acls: [reader, { ...reader, resourceName: 'audit' }] }
@@ -287,7 +313,9 @@ test('the readiness report names what would affect clients, and only strict mode
   fixture.source.topics.get('orders')?.configs.set('vendor.setting', { value: '2', overridden: true })
   commitAtSource(fixture, 'secret-group', { 'orders/0': 1, 'audit/0': 1 })
   Object.assign(partitionOf(fixture), { openSince: 3, transactionalId: 'checkout' })
-  const { ready, checks } = await fixture.engine.cutovers.check('west', all)
+  equal((await fixture.engine.cutovers.check('west', all)).ready, false, 'checkout would be locked out')
+  const closed = { ...all, sourceAllowsEveryone: false }
+  const { ready, checks } = await fixture.engine.cutovers.check('west', closed)
   equal(ready, true)
   deepEqual(
     checks
@@ -303,13 +331,10 @@ test('the readiness report names what would affect clients, and only strict mode
       'WARNING orders: vendor.setting is 2 at the source and not set at the destination.',
       'WARNING topics: User:app loses Read on the topic orders at the destination. Grant that there, or remove the ' +
         'DENY that overrides the grant.',
-      'WARNING transactional ids: The source has no ACL for the transactional id checkout. It may allow access without ' +
-        "one, but the destination allows no client to Write. Grant the applications access. A cutover or a plan takes the source's " +
-        'allow.everyone.if.no.acl.found as --source-allows-everyone.',
       'WARNING User:app: The user has SCRAM credentials only at the source.',
     ],
   )
-  await rejects(begin(fixture, { ...all, strict: true }), /not ready/)
+  await rejects(begin(fixture, { ...closed, strict: true }), /not ready/)
 })
 
 test('a cutover that is not ready does not begin', async () => {

@@ -89,6 +89,7 @@ type Context = Pick<
   | 'reconcile'
   | 'nodes'
   | 'forwarding'
+  | 'throttledCreations'
 >
 
 type Engine = Pick<LinkEngine, 'alterMirrors' | 'describeLink' | 'describeMirror' | 'listGroupOffsets'>

@@ -68,6 +68,7 @@ export class Drain {
     this.#firstPollMs ??= nowMs
     const [ends] = await Promise.all([
       this.#observeLogs(link),
+      this.#observeTransactions(link),
       assertBlocked(link, cutover),
       this.#observeCommits(link),
       this.#isRecheckDue(link) && assertSameTopics(link),
@@ -108,6 +109,21 @@ export class Drain {
     }
     this.#ends = ends
     return ends
+  }
+
+  /**
+   * A transaction can have added a partition without writing to it. Its marker would then follow the promote, and a
+   * source in client mode could become a mirror only by a new copy.
+   */
+  async #observeTransactions(link: CutoverLink): Promise<void> {
+    if (link.configs.must('link.mode') !== 'BIDIRECTIONAL') return
+    const moved = new Set(sourceTopicsOf(link))
+    for (const { transactionalId, topics } of await link.source.admin.unfinishedTransactions(link.signal)) {
+      const topic = topics.find(name => moved.has(name))
+      if (topic === undefined) continue
+      const reason = `transaction "${transactionalId}" is open in source topic "${topic}"`
+      this.#change = { atMs: link.clock.monotonicMs(), reason }
+    }
   }
 
   async #observeCommits(link: CutoverLink): Promise<void> {
@@ -244,7 +260,15 @@ async function verifyTails({ mirrors, source, destination, signal }: CutoverLink
   })
   // Reads that begin in the same turn share one request per broker.
   await mapBounded(tails, PARTITIONS_AT_ONCE, async ({ mirror, partition, log, last, bounds }) => {
-    const copies = { source, sourceTopic: mirror.sourceTopic, partition, log, comparison, signal }
+    const copies = {
+      source,
+      sourceTopic: mirror.sourceTopic,
+      partition,
+      log,
+      comparison,
+      rebatchedEnd: mirror.rebatchedEnds?.[partition],
+      signal,
+    }
     if (last && (await compareBatch(copies, last, bounds)) === 'different')
       throw new CutoverFailure(
         `${mirror.mirrorTopic}-${partition} differs from its source at offset ${last.baseOffset}. Run lockstep verify.`,

@@ -106,7 +106,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     ...(link.forwarding ? [run('forwarding', 'WARNING', () => checkForwarding(link, link.mirrorViews))] : []),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
       const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
-      return [...checkUnsyncable(link, rows), ...atSource]
+      return [...checkUnsyncable(link, rows), ...checkPendingCommits(rows), ...atSource]
     }),
     run('transactions', 'WARNING', async () =>
       (await Promise.all([checkTransactions(link, limits.timeoutMs), checkTransactionalIds(link)])).flat(),
@@ -254,7 +254,7 @@ function checkLeftoverBlocks({ view, cutover, mirrors }: CheckedLink, { blockWri
     : []
 }
 
-const UNMIRRORED = { due: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const
+const UNMIRRORED = { due: 'FAILED', throttled: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const
 
 const checkTopics = (unmirrored: readonly UnmirroredTopic[], { coming }: CheckedLink): Finding[] =>
   unmirrored.map(({ sourceTopic, kind, reason }) =>
@@ -275,6 +275,12 @@ function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]):
     problems.set(group, 'it has members at the destination')
   return [...problems].map(([group, reason]) => finding('FAILED', group, `The group cannot be synced: ${reason}`))
 }
+
+/** A commit that is pending now ends by itself, and the cutover waits for it. Only one that is unknown needs attention. */
+const checkPendingCommits = (preview: readonly AlterMirrorRow[]): Finding[] =>
+  distinct(preview.flatMap(row => row.warnings?.filter(({ code }) => code === 'GROUP_COMMITS_UNKNOWN') ?? [])).map(
+    ({ code, message }) => ({ ...finding('WARNING', 'source', message), code }),
+  )
 
 async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
   const read = await readGroups(link)
@@ -332,7 +338,10 @@ async function checkReleases({ mirrors, destination }: CheckedLink): Promise<Fin
 /** Topics with the same difference share a finding. Different defaults are usual between clusters and versions. */
 async function checkConfigs(link: CheckedLink): Promise<Finding[]> {
   if (link.mirrors.length === 0) return []
-  const described = await link.source.describeTopicConfigs(sourceTopicsOf(link), link.signal)
+  const [described] = await Promise.all([
+    link.source.describeTopicConfigs(sourceTopicsOf(link), link.signal),
+    ...link.mirrors.map(({ topicId }) => link.destination.refreshTopicConfigs(topicId)),
+  ])
   const differences = link.mirrors.flatMap(({ mirrorTopic, sourceTopic, topicId }) => {
     const configs = described.get(sourceTopic) ?? new Map()
     return [...translateTopicConfigs(configs, new Set(configs.keys()), () => true).values].flatMap(([key, value]) => {

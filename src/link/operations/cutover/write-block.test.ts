@@ -9,8 +9,8 @@ import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../../fakes/engine-fixture.ts'
 import { mirroring } from '../../fakes/groups-fixture.ts'
 import { type AclBinding, SourceError } from '../../ports/index.ts'
+import { allowEveryone, denyWrites, markerOf } from '../../ports/write-block-acls.ts'
 import { decodedCutover } from '../../state/records/cutover-record.ts'
-import { allowEveryone, denyWrites, markerOf } from '../../tasks/acls/write-block-acls.ts'
 import { checkBlockReach } from './block-reach.ts'
 
 const TICK_MS = 250

@@ -54,7 +54,7 @@ export async function alterLinkConfigs(
   const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
   return {
-    warnings: [...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...coded('MIRROR_PREVIEW', ...previews)],
+    warnings: [...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...previews],
     cleared: altered.cleared,
   }
 }

@@ -1,7 +1,9 @@
 /** For the dry runs of a link: the mirrors that auto-creation would add, and those that it cannot. */
+
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import { autoCreateConditions, type Condition, isBlocker } from '../../remote/topics/topic-conditions.ts'
@@ -20,7 +22,7 @@ interface Subject {
 }
 
 /** Empty if the destination has no previews, or the link's selection of topics is unchanged. Never rejects. */
-export async function previewAutoCreation(context: PlannedLinkContext, subject: Subject): Promise<string[]> {
+export async function previewAutoCreation(context: PlannedLinkContext, subject: Subject): Promise<Warning[]> {
   const { name, configs } = subject
   // Only fillers give a first copy limits and costs that are worth reading every selected topic for.
   if (!context.destination.fillers || !configs.must('auto.create.mirror.topics.enable')) return []
@@ -30,7 +32,7 @@ export async function previewAutoCreation(context: PlannedLinkContext, subject: 
   try {
     return await withPlannedLink(context, subject, planned => previewTopics(context, planned))
   } catch (error) {
-    return [`The mirrors that auto-creation would add cannot be previewed: ${messageOf(error)}`]
+    return coded('MIRROR_PREVIEW', `The mirrors that auto-creation would add cannot be previewed: ${messageOf(error)}`)
   }
 }
 
@@ -74,7 +76,7 @@ export async function takenNames(context: PlannedLinkContext, subject: Subject):
   )
 }
 
-async function previewTopics(context: PlannedLinkContext, planned: PlannedLinkSource): Promise<string[]> {
+async function previewTopics(context: PlannedLinkContext, planned: PlannedLinkSource): Promise<Warning[]> {
   const selected = (await candidates(context, planned)).filter(({ blockers }) => blockers.length === 0)
   const previews = await mapBounded(selected, CONCURRENT_PREVIEWS, async ({ name: sourceTopicName, mirrorTopic }) => {
     const request = { sourceTopicName, mirrorTopicName: mirrorTopic, replicationFactor: undefined, configs: new Map() }
@@ -82,7 +84,7 @@ async function previewTopics(context: PlannedLinkContext, planned: PlannedLinkSo
       const { creation } = await planMirror(context, { ...planned, mirrorTopic }, request)
       return await previewMirror(context, planned, creation, { validateOnly: true, isBrief: selected.length > 1 })
     } catch (error) {
-      return [`"${mirrorTopic}" cannot be previewed: ${messageOf(error)}`]
+      return coded('MIRROR_PREVIEW', `"${mirrorTopic}" cannot be previewed: ${messageOf(error)}`)
     }
   })
   return previews.flat()

@@ -8,6 +8,7 @@ import { CheckList } from '../../api/check-list.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { connectionSettings, tunnelSettings } from '../../config/connection-settings.ts'
+import { parseWithConnection } from '../../config/copied-connection.ts'
 import { type LinkConfigs, parseLinkConfigs } from '../../config/link-configs.ts'
 import { linkNameProblem } from '../../config/topic-rules.ts'
 import { aclSyncApis, groupSyncApis } from '../../ports/index.ts'
@@ -17,8 +18,8 @@ import { checkReach } from '../../remote/checks/reach-checks.ts'
 import { checkRegistries } from '../../remote/checks/registry-check.ts'
 import { checkTunnel } from '../../remote/checks/tunnel-check.ts'
 import { SourceStatus } from '../../remote/status/source-status.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
-import { assertSupported, canTakeOver, NO_TAKEOVER } from '../../state/abilities.ts'
+import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
+import { assertSupported } from '../../state/abilities.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 
@@ -48,14 +49,15 @@ export interface PlannedLink {
 export function planLink(context: Context, request: CreateLinkRequest): PlannedLink {
   const problem = linkNameProblem(request.name)
   if (problem !== undefined) throw linkError('LINK_NAME_INVALID', { link: request.name, problem })
-  const { configs, warnings: ofConfigs } = parseLinkConfigs(request.configs, context.secrets)
+  const { configs, warnings: ofConfigs } =
+    request.connectionFrom === undefined
+      ? parseLinkConfigs(request.configs, context.secrets)
+      : parseWithConnection(request.configs, requireLink(context, request.connectionFrom), context.secrets)
   assertSupported(context.destination, configs)
   const warnings = [
     ...coded('LINK_PROPERTY', ...ofConfigs),
     ...coded('FORWARDING_RISK', ...forwardingWarnings(context.destination, configs)),
   ]
-  if (configs.must('link.mode') === 'BIDIRECTIONAL' && !canTakeOver(context.destination))
-    warnings.push(...coded('MODE_LIMIT', `Reverse and truncate-and-restore are not available, because ${NO_TAKEOVER}.`))
   const expectedClusterId = expectedId(request, configs)
   assertFree(context, request.name, configs)
   if (expectedClusterId !== undefined && expectedClusterId === context.destination.clusterId)

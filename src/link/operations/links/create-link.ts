@@ -45,8 +45,7 @@ export async function createLink(
       warnings.push(...coded('LINK_CHECK', ...found.checks.warnings))
       remoteClusterId = found.remoteClusterId
       linkId ??= found.peerLinkId
-      if (options.validateOnly)
-        warnings.push(...coded('MIRROR_PREVIEW', ...(await previewAutoCreation(context, { name, configs }))))
+      if (options.validateOnly) warnings.push(...(await previewAutoCreation(context, { name, configs })))
     } else warnings.push(...coded('SOURCE_NOT_CHECKED', 'The remote cluster was not contacted (validate_link=false).'))
     const link: LinkRecord = {
       linkId: linkId ?? randomUuid(),

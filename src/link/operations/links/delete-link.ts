@@ -30,7 +30,17 @@ import type { StopContext } from '../stop/stop-mirror.ts'
 import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
 type Context = StopContext &
-  Pick<OperationContext, 'journal' | 'operations' | 'incidents' | 'chains' | 'reconcile' | 'linkDeletions'>
+  Pick<
+    OperationContext,
+    | 'journal'
+    | 'operations'
+    | 'incidents'
+    | 'chains'
+    | 'reconcile'
+    | 'linkDeletions'
+    | 'coordinates'
+    | 'throttledCreations'
+  >
 
 export async function deleteLink(
   context: Context,

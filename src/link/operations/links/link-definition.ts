@@ -2,6 +2,7 @@
 
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { OperationalError } from '../../../core/errors.ts'
+import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CheckedDefinition, DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { declaredConfigs, parseDeclaredConfigs } from '../../config/declared-configs.ts'
@@ -69,7 +70,7 @@ async function checkAtSource(
   context: Context,
   { name, newMirrors, deletedTopics }: DefinitionRequest,
   configs: LinkConfigs,
-): Promise<{ error: string | null; preview: readonly string[] }[]> {
+): Promise<{ error: string | null; preview: readonly Warning[] }[]> {
   if (configs.must('link.mode') === 'SOURCE') throw linkError('LINK_IS_SOURCE_SIDE', { link: name })
   await context.destination.refreshTopics()
   return await withPlannedLink(context, { name, configs }, async ({ link, source, status }) => {
@@ -84,7 +85,10 @@ async function checkAtSource(
         const refusals = await tryCreation(context, { ...creation, mirrorTopic: freeName })
         return {
           error: null,
-          preview: [...(await previewMirror(context, { link, source }, creation, { validateOnly: true })), ...refusals],
+          preview: [
+            ...(await previewMirror(context, { link, source }, creation, { validateOnly: true })),
+            ...coded('CONFIG_NOT_RESTORED', ...refusals),
+          ],
         }
       } catch (error) {
         if (error instanceof OperationalError) return { error: error.message, preview: [] }

@@ -56,7 +56,7 @@ export async function moveGroup(context: Context, link: string, group: string): 
   const [skip] = await compareGroups(compared, mirrors, [{ groupId: group, offsets: mirrored }]).catch(error =>
     Promise.reject(wait(error.message)),
   )
-  if (skip) throw refuse(`the clusters differ. ${skip.message.slice(0, -1)}`)
+  if (skip) throw refuse(`the clusters differ. ${skip.message.replace(/\.$/, '')}`)
   runtime.groupStates.configs.expire(destinationGroup)
   await Promise.all([runtime.task('ConsumerOffsetSync')?.runNow(), runtime.task('ShareGroupOffsetSync')?.runNow()])
   const rows = groupOffsetViews(context, link).filter(row => row.sourceGroup === group)

@@ -23,7 +23,7 @@ import { mirrorView } from '../../views/mirror-view.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime' | 'coordinates'
+  'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime' | 'coordinates' | 'throttledCreations'
 >
 
 /** `context` throws until the link state has been replayed. */
@@ -40,7 +40,9 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const topics = await querySource(name, source, () => source.describeTopics('all'))
   const found = new Map(topics.map(topic => [topic.name, topic]))
-  const origins = await readOrigins(context, link, status)
+  const view = await status.recent()
+  const origins = topicOrigins(view, { link, clusterId: context.destination.clusterId })
+  const ofPeer = new Set(view.kind === 'read' ? view.contents.mirrorTopicsOf(link.linkId) : [])
   const facts = linkFacts(link, runtime.configs, runtime.health)
   const sources = factSources(context, link)
   return namesOf(context, facts, found).map(sourceTopic => {
@@ -48,6 +50,8 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
     const atSource: AtSource = topic ? { kind: 'found', topic } : { kind: 'missing' }
     const judged = topicFacts(sources, facts, { name: sourceTopic, atSource, origins })
     const { mirrored, reason, message } = topicVerdict(judged)
+    const isReversed = judged.origin.kind === 'mirror' && judged.origin.isLoop
+    const wasMirrored = judged.mirror !== undefined || ofPeer.has(sourceTopic)
     return {
       sourceTopicName: sourceTopic,
       mirrorTopicName: judged.mirrorTopic,
@@ -56,6 +60,7 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
       mirrorStatus: judged.mirror?.status ?? null,
       reason,
       message,
+      ...(topic && wasMirrored && !mirrored && !isReversed && { mirroringEnded: true as const }),
     }
   })
 }
@@ -123,9 +128,9 @@ async function readOrigins(context: Context, link: LinkRecord, status: SourceSta
 }
 
 function factSources(context: Context, { linkId }: LinkRecord): FactSources {
-  const { desired, destination } = context
+  const { desired, destination, throttledCreations } = context
   const attempts = context.runtime(linkId)?.autoCreation.attempts ?? new Map()
-  return { desired, destination, describe: record => mirrorView(context, record), attempts }
+  return { desired, destination, throttledCreations, describe: record => mirrorView(context, record), attempts }
 }
 
 function returningTopics(context: Context, topic: string): ReturningTopic[] {

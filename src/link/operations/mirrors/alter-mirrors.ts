@@ -6,18 +6,17 @@ import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { Phases } from '../../../core/phases.ts'
 import { coded, warned } from '../../../core/warnings.ts'
-import type { AlterMirrorRow, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
+import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
-import { NO_TAKEOVER, supportsAction } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { RecoveryChoice } from '../../state/records/mirror-record.ts'
-import { eventOfAction } from '../../state/records/mirror-topic-state.ts'
 import { compareClusters, warningsOf } from '../comparison/compare-clusters.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
+import { reportUnsyncedOffsets } from '../restore/unsynced-offsets.ts'
 import { previewOffsetsForFailover, syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult, RowReport } from '../stop/mirror-positions.ts'
 import { findOmittedPartitions } from '../stop/omitted-partitions.ts'
@@ -31,9 +30,11 @@ import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
 import { assertAllPromotable, previewPromote, promoteMirror } from './promote-mirror.ts'
+import { recordReplacement } from './replace-topic.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
 import { leftBehindByFailover, leftBehindByPromote } from './topics-left-behind.ts'
+import { cancelCreations, withCreations } from './unfinished-creations.ts'
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
@@ -46,6 +47,7 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly action: MirrorAction
   readonly selection: MirrorSelection
   readonly validateOnly: boolean
+  readonly exported?: readonly ExportedRange[] | undefined
   /** A cutover repeats this dry run while it waits, so it must be quick. It waits for no round of schema sync. */
   readonly isPoll?: boolean
   /** The dry run is part of a cutover, whose readiness report compares the clusters itself. */
@@ -61,7 +63,7 @@ export async function alterMirrors(
   const link = requireLink(context, request.link)
   if (request.useRecoveryPoint && request.useLatestOffsets) throw linkError('FAILOVER_OPTIONS_CONFLICT', {})
   const { selection } = request
-  const work = supportsAction(context.destination, request.action) ? actions[request.action] : unsupported
+  const work = actions[request.action]
   const more = work.moreTopics ? await work.moreTopics(context, link) : []
   const isByPattern = 'pattern' in selection
   const polled = isByPattern && work.pollsTopics ? await leftBehindByPromote(context, link, request) : []
@@ -74,6 +76,10 @@ export async function alterMirrors(
   // Only the response waits for these checks, never the action.
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
+  const creations = Promise.resolve(fits).then(
+    () => work.cancelCreations?.(context, link.linkId, request) ?? [],
+    () => [],
+  )
   const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
@@ -93,12 +99,13 @@ export async function alterMirrors(
   const refused = new Set(rows.flatMap(row => (row.errorCode === null ? [] : row.mirrorTopicName)))
   const findings = (await compared).filter(({ code, subject }) => code !== 'RECORDS_DIFFER' || !refused.has(subject))
   const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...warningsOf(findings)]
-  const results = rows.map(row => {
+  const ofMirrors = rows.map(row => {
     if (row.errorCode !== null) return row
     const reported = reportOfAll?.(row) ?? row
     // A warning about the whole request is returned once.
     return row.mirrorTopicName === accepted[0] ? warned(reported, warnings) : reported
   })
+  const results = withCreations(ofMirrors, await creations)
   if (!request.validateOnly) await work.store?.(context, link.linkId, results)
   return results
 }
@@ -135,6 +142,8 @@ interface ActionWork {
   /** These run beside the action, and add warnings to its response. */
   readonly findOmitted?: typeof findOmittedPartitions
   readonly findLeftBehind?: typeof leftBehindByFailover
+  /** Runs beside the action, and adds rows to its response. */
+  readonly cancelCreations?: typeof cancelCreations
   /** How long the response may wait for the comparison of the clusters. Absent if no application moves. */
   readonly comparisonMs?: { readonly preview: number; readonly run?: number }
   /** The action moves no partitions, so it works while this node's metadata is outdated. */
@@ -160,6 +169,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     prepare: prepareFailover,
     findOmitted: findOmittedPartitions,
     findLeftBehind: leftBehindByFailover,
+    cancelCreations,
     comparisonMs: FAILOVER_COMPARISON_MS,
     store: storeFailoverReport,
   },
@@ -191,19 +201,16 @@ const actions: Record<MirrorAction, ActionWork> = {
     assertAll: assertAllReversible,
   },
   'truncate-and-restore': {
-    run: restoreMirror,
+    run: (context, id, plan) =>
+      restoreMirror(context, id, { ...plan, replace: found => recordReplacement(context, id, found) }),
     preview: previewRestore,
+    prepare: async ({ destination }, link, { recopy }) => ({
+      report: recopy ? await reportUnsyncedOffsets(destination, link) : row => row,
+    }),
     topicsMax: COMPARED_TOPICS_MAX,
     moreTopics: formerSources,
   },
 }
-
-const refuse: Work = async (_context, { mirrorTopic: topic }, { action }) => {
-  const code = eventOfAction[action] === 'restore' ? 'MIRROR_CANNOT_RESTORE' : 'MIRROR_CANNOT_REVERSE'
-  throw linkError(code, { topic, reason: NO_TAKEOVER })
-}
-
-const unsupported: ActionWork = { run: refuse, preview: refuse, needsNoController: true }
 
 /** Reads from the source what a failover would otherwise lose. Then chooses the recovery point. */
 async function prepareFailover(

@@ -27,7 +27,6 @@ import {
   querySource,
   requireLink,
   requireRunning,
-  topicNameQueue,
 } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
@@ -36,7 +35,17 @@ import { mirrorCreationStateRecord, tombstone } from '../../state/records/record
 import { mirrorCreationKey } from '../../state/records/state-key.ts'
 import { entryState } from '../../state/transition.ts'
 import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
-import { type MirrorPlan, mirrorNameOf, planDiscovered, planMirror, previewMirror } from './plan-mirror.ts'
+import { replaceWriteBlock } from '../restore/replace-write-block.ts'
+import { outliveRequest, quotaWait } from './creation-throttle.ts'
+import {
+  type MirrorPlan,
+  mirrorNameOf,
+  planDiscovered,
+  planMirror,
+  previewMirror,
+  withCurrentStarts,
+} from './plan-mirror.ts'
+import { deleteReplaced } from './replace-topic.ts'
 
 export type CreationContext = Pick<
   OperationContext,
@@ -52,7 +61,14 @@ export type CreationContext = Pick<
   | 'logger'
   | 'runtime'
   | 'reconcile'
+  | 'coordinates'
+  | 'throttledCreations'
 >
+
+/** How long a request waits for the mutation quota. The admin client gives up after two minutes. */
+const REQUEST_WAIT_MS = 90_000
+const NO_LONGER_WANTED =
+  'it waited for a quota, and the link is being deleted, is paused, has failed over or no longer selects the topic'
 
 /** Resolves when the mirror exists and is being fetched. */
 export async function createMirror(
@@ -65,21 +81,22 @@ export async function createMirror(
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const mirrorTopic = mirrorNameOf(subject.request, runtime.configs)
   if (context.destination.topic(mirrorTopic)) await context.destination.refreshTopics()
-  const warnings = await context.operations.run(topicNameQueue(mirrorTopic), async () => {
+  const outcome = await outliveRequest(context, { mirrorTopic, waitMs: REQUEST_WAIT_MS }, async () => {
     requireMet(nameIsFree(mirrorTopic, nameOwner(context, mirrorTopic)))
     const { configs } = runtime
     const plan = await planMirror(context, { link, configs, source, status, mirrorTopic }, subject.request)
     const previewed = await previewMirror(context, { link, source }, plan.creation, options)
     const hint = progressTopicHint(configs, subject.request.sourceTopicName)
-    const found = [...coded('MIRROR_PREVIEW', ...previewed), ...plan.warnings, ...coded('PROGRESS_TOPIC', hint)]
+    const found = [...previewed, ...plan.warnings, ...coded('PROGRESS_TOPIC', hint)]
     if (options.validateOnly)
       return [...found, ...coded('CONFIG_NOT_RESTORED', ...(await tryCreation(context, plan.creation)))]
     await createPlanned(context, plan)
     return found
   })
+  if ('throttled' in outcome) throw stillTrying(mirrorTopic, outcome.throttled)
   // Reconcile outside the queue. A link that reconnects waits for its tasks, and a task may wait for this queue.
   if (!options.validateOnly) await context.reconcile()
-  return { warnings }
+  return { warnings: outcome.result }
 }
 
 /** A link created without validation may have no remote cluster id yet. This pins the cluster that responds now. */
@@ -94,7 +111,7 @@ async function pinnedLink(context: CreationContext, name: string): Promise<LinkR
 }
 
 /** Records the intent and completes the creation. The caller holds the topic name's queue, and the name is free. */
-export async function createPlanned(context: CreationContext, { creation, chain }: MirrorPlan): Promise<void> {
+async function createPlanned(context: CreationContext, { creation, chain }: MirrorPlan): Promise<void> {
   const { term } = context.journal
   await recordIntent(context, creation)
   // Another coordinator continues the intent. Withdrawing it would leave that node's topic fenced and without a mirror.
@@ -115,22 +132,22 @@ export async function finishMirrorCreation(
   await context.journal.certain()
   if (context.desired.creationOf(creation.mirrorTopic) === undefined) return
   const link = context.desired.link(creation.linkId)
-  if (!link) return withdraw(context, creation)
+  if (!link || !(await deleteReplaced(context, creation))) return withdraw(context, creation)
   const present = context.destination.topic(creation.mirrorTopic)
   if (present) {
     // The link's property may have changed since that attempt chose the fence.
     const fence = context.destination.fence?.forwarding ? 'changing' : 'standard'
     if (mayBeOurs() && (await isUntouched(context, present, creation)))
-      return bind(context, present, { ...creation, fence })
+      return bind(context, present, { ...(await withCurrentStarts(context, creation)), fence })
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
   // An earlier attempt may have created the fence's ACLs.
   const operatorAcls = mayBeOurs() ? [] : operatorAclsOf(context, creation.mirrorTopic)
   const fence = fenceOf(context, creation)
-  const topic = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
+  const { topic, hasWaited } = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
   await bind(context, topic, {
-    ...creation,
+    ...(hasWaited || mayBeOurs() ? await withCurrentStarts(context, creation) : creation),
     operatorAcls,
     fence: fence === 'forwarding' && mayBeOurs() ? 'changing' : fence,
   })
@@ -148,7 +165,7 @@ const topicRequest = (creation: MirrorCreationRecord) => ({
 })
 
 /** Throws the error that the creation would fail with. Changes nothing. */
-export async function validateCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
+async function validateCreation(context: CreationContext, creation: MirrorCreationRecord): Promise<void> {
   const result = await context
     .admin()
     .createTopic({ ...topicRequest(creation), fence: fenceOf(context, creation) }, { validateOnly: true })
@@ -185,21 +202,34 @@ async function createTopic(
   {
     mayBeOurs,
     ...fencing
-  }: { mayBeOurs: () => boolean; operatorAcls: readonly FenceAcl[]; fence: 'standard' | 'forwarding' },
-): Promise<DestinationTopic> {
+  }: {
+    mayBeOurs: () => boolean
+    operatorAcls: readonly FenceAcl[]
+    fence: 'standard' | 'forwarding'
+  },
+): Promise<{ topic: DestinationTopic; hasWaited: boolean }> {
   const { destination, admin } = context
   const topic = creation.mirrorTopic
+  const wait = quotaWait(context, creation)
+  let hasWaited = false
+  let isWanted = true
+  const onThrottled: typeof wait = async throttle => {
+    hasWaited = true
+    isWanted = await wait(throttle)
+    return isWanted
+  }
   const result = await admin()
-    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false })
+    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false, onThrottled })
+    .finally(() => context.throttledCreations.end(topic))
     .catch(async error => {
       if (!destination.topic(topic)) await withdraw(context, creation)
       throw error
     })
-  if (result.ok) return result.topic
+  if (result.ok) return { topic: result.topic, hasWaited }
   if (result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs()))
-    throw linkError('TOPIC_CREATION_FAILED', { topic, reason: `${result.message} (the node keeps trying)` })
+    throw stillTrying(topic, result.message)
   await withdraw(context, creation)
-  throw creationError(topic, result)
+  throw creationError(topic, isWanted ? result : { ...result, message: NO_LONGER_WANTED })
 }
 
 /** True if an earlier attempt may have left this topic: it has the planned partition count, and is empty. */
@@ -228,6 +258,7 @@ async function bind(
     ...creation
   }: MirrorCreationRecord & { operatorAcls?: readonly FenceAcl[]; fence: FenceKind },
 ): Promise<void> {
+  await replaceWriteBlock(context, creation.mirrorTopic)
   const timeMs = context.clock.nowMs()
   const reason = `created as a mirror of ${creation.sourceTopic}`
   const mirror: MirrorRecord = {
@@ -257,6 +288,9 @@ async function withdraw(context: CreationContext, creation: MirrorCreationRecord
 const intentTombstone = ({ linkId, mirrorTopic }: MirrorCreationRecord) =>
   tombstone(mirrorCreationKey(linkId, mirrorTopic))
 
+const stillTrying = (topic: string, reason: string): Error =>
+  linkError('TOPIC_CREATION_FAILED', { topic, reason: `${reason} (the node keeps trying)` })
+
 function creationError(topic: string, result: { reason: CreateTopicFailure; message: string }): Error {
   if (result.reason === 'exists') return linkError('TOPIC_EXISTS', { topic })
   const code = result.reason === 'invalid' ? 'TOPIC_CREATION_REFUSED' : 'TOPIC_CREATION_FAILED'
@@ -265,7 +299,7 @@ function creationError(topic: string, result: { reason: CreateTopicFailure; mess
 
 /**
  * Creates a mirror for auto-create, unless the filters, the link or this cluster have changed so that the topic no
- * longer qualifies. Does not wait for fetching to begin.
+ * longer qualifies. Waits neither for the mutation quota nor for fetching to begin.
  */
 export async function createDiscoveredMirror(
   context: CreationContext,
@@ -276,7 +310,7 @@ export async function createDiscoveredMirror(
   const { runtime, source } = requireRunning(context, linkId)
   const { name } = discovered.topic
   const mirrorTopic = `${runtime.configs.must('cluster.link.prefix')}${name}`
-  await context.operations.run(topicNameQueue(mirrorTopic), async () => {
+  await outliveRequest(context, { mirrorTopic, waitMs: 0 }, async () => {
     const link = context.desired.link(linkId)
     if (!link || link.deletingSinceMs !== undefined || context.desired.problemOf(linkId) !== undefined) return
     const { configs } = runtime
@@ -287,9 +321,10 @@ export async function createDiscoveredMirror(
     const request = { replicationFactor: undefined, configs: new Map(), discovered }
     const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, request)
     // Auto-create retries a refused topic. Without validation, each attempt would write an intent and withdraw it.
-    await validateCreation(context, plan.creation)
+    // The first attempt is not validated, because the destination charges that to its mutation quota too.
+    if (runtime.autoCreation.attempts.has(name)) await validateCreation(context, plan.creation)
     for (const warning of await previewMirror(context, { link, source }, plan.creation, { validateOnly: false }))
-      context.logger.warn(warning, { link: link.name, topic: mirrorTopic })
-    await createPlanned(context, plan)
+      context.logger.warn(warning.message, { link: link.name, topic: mirrorTopic })
+    await createPlanned(context, { ...plan, creation: { ...plan.creation, isAutomatic: true } })
   })
 }

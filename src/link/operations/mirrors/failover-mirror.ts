@@ -84,9 +84,13 @@ export async function assertStoppable(
 
 function notesOf({ changes, runtime }: Context, id: MirrorId, takeOver: TakeOver | undefined): Warning[] {
   if (takeOver) return coded('REVERSE', takeOver.note)
-  const isPaused = changes.current(id).state === 'PAUSED' || runtime(id.linkId)?.configs.must('cluster.link.paused')
-  const note = 'mirroring was paused, so the last known lag omits the records that the source received since'
-  return isPaused ? coded('LAG_OUTDATED', note) : []
+  const { state } = changes.current(id)
+  const isPaused = state === 'PAUSED' || runtime(id.linkId)?.configs.must('cluster.link.paused')
+  const cause = state === 'FAILED' ? 'the mirror has failed' : isPaused && 'mirroring was paused'
+  return coded(
+    'LAG_OUTDATED',
+    cause && `${cause}, so the last known lag omits the records that the source received since`,
+  )
 }
 
 /** Cancels the restore or reverse that is making the topic a mirror. Resolves to undefined if it is too late. */

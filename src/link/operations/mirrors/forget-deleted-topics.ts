@@ -14,6 +14,8 @@ export async function forgetDeletedTopics(context: Context): Promise<void> {
   for (const record of [...desired.mirrors()]) {
     const { linkId, mirrorTopic, topicId, state } = record
     if (state === 'STOPPED' || destination.topicById(topicId) || desired.problemOf(linkId) !== undefined) continue
+    // The new mirror needs the fence.
+    if (desired.isBeingReplaced(record)) continue
     await context.runtime(linkId)?.stopFetching(mirrorTopic)
     // A mirror of the same name may have been created meanwhile.
     if (desired.mirror(linkId, mirrorTopic)?.topicId !== topicId) continue

@@ -81,9 +81,9 @@ export async function reportGroups(
     if (blocker) warnings.push(...coded('GROUPS_NOT_SYNCED', `The final offset sync waits, because ${blocker}.`))
     // The transaction of a running application ends by itself, so it is no blocker yet.
     const unstable = unstableIn(compared, row.mirrorTopicName)
-    const isUnverified = compared.some(ofKind => ofKind.isUnverified)
+    const unverified = compared.find(ofKind => ofKind.unverified !== undefined)?.unverified
     const waits = unstable && `The final offset sync waits for ${unstable}.`
-    warnings.push(...coded('GROUP_COMMITS_PENDING', waits, isUnverified && UNVERIFIED_COMMITS))
+    warnings.push(...coded('GROUP_COMMITS_PENDING', waits), ...coded('GROUP_COMMITS_UNKNOWN', unverified))
     if (committing.length > 0)
       warnings.push(
         ...coded(
@@ -101,10 +101,6 @@ export async function reportGroups(
     }
   }
 }
-
-const UNVERIFIED_COMMITS =
-  'A source before Kafka 2.5 does not report pending transactional commits. ' +
-  'Stop exactly-once applications a few seconds before the final offset sync, or they may repeat their last transaction.'
 
 const LATE_COMMITS = 'Stop their consumers there: commits after the final sync are not copied.'
 

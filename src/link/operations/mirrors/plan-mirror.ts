@@ -1,5 +1,6 @@
 /** Validates and plans a new mirror. Changes nothing. */
 
+import { withDeadline } from '../../../core/time-limit.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
@@ -19,6 +20,8 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 
 type Context = Pick<OperationContext, 'destination' | 'clock'>
+
+const REREAD_TIMEOUT_MS = 5000
 
 export interface MirrorPlan {
   readonly creation: MirrorCreationRecord
@@ -109,6 +112,7 @@ export async function planDiscovered(
         (context.destination.isStandalone ? -1 : configs.must('mirror.replication.factor')),
       configs: new Map([...copied.overrides, ...request.configs]),
       startOffsets: await readStartOffsets(subject, topic),
+      isAutomatic: false,
     },
     warnings,
   }
@@ -120,7 +124,7 @@ export async function previewMirror(
   { link, source }: Pick<PlanSubject, 'link' | 'source'>,
   { mirrorTopic: topic, sourceTopic, startOffsets, configs }: MirrorCreationRecord,
   { validateOnly, isBrief = false }: { readonly validateOnly: boolean; readonly isBrief?: boolean },
-): Promise<readonly string[]> {
+): Promise<readonly Warning[]> {
   const { isolation } = destination.appender
   const planned: PlannedSource = {
     startOffsets,
@@ -163,4 +167,26 @@ async function readStartOffsets({ source, configs, signal }: PlanSubject, topic:
       throw new SourceError('retriable', `the source returned no start offset for partition ${index} of ${topic.name}`)
     return offset
   })
+}
+
+/**
+ * Retention at the source continues while a creation is delayed. A mirror that starts at an offset which is deleted by
+ * then reports lost records, and fails in client mode. That report is right unless the mirror starts at `earliest`.
+ * If the source does not respond, the planned offsets stay.
+ */
+export async function withCurrentStarts(
+  { runtime, clock }: Pick<OperationContext, 'runtime' | 'clock'>,
+  creation: MirrorCreationRecord,
+): Promise<MirrorCreationRecord> {
+  const { source, configs } = runtime(creation.linkId) ?? {}
+  if (!source || !configs || parseStartOffsetSpec(configs.must(START_KEY)) !== 'earliest') return creation
+  const { sourceTopic, startOffsets } = creation
+  const earliest = await withDeadline(clock, REREAD_TIMEOUT_MS, signal =>
+    source.listOffsets(sourceTopic, [...startOffsets.keys()], {
+      spec: 'earliest',
+      isolation: 'read_uncommitted',
+      signal,
+    }),
+  ).catch(() => undefined)
+  return { ...creation, startOffsets: startOffsets.map((start, index) => Math.max(start, earliest?.get(index) ?? 0)) }
 }

@@ -176,7 +176,8 @@ async function partitionBlocker(
   const state = log.state()
   if (state.logStartOffset === state.logEndOffset) return undefined
   const ranges = rangesBelow(context.desired.epochRanges(topicId, partition, sourceClusterId), state.logEndOffset)
-  const copies = { source, sourceTopic, partition, log, comparison: context.destination.appender.comparison }
+  const { comparison } = context.destination.appender
+  const copies = { source, sourceTopic, partition, log, comparison, rebatchedEnd: record.rebatchedEnds?.[partition] }
   const requestedEpoch = ranges.at(-1)?.epoch
   if (requestedEpoch !== undefined) {
     const response = await epochEndIfSupported(copies, requestedEpoch)

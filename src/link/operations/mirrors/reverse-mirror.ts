@@ -137,7 +137,7 @@ async function assertReversible(
   const configError = runtime
     .task('TopicConfigsSync')
     ?.errors.find(({ code, topic }) => code === 'INTERNAL_ERROR' && topic === record.mirrorTopic)
-  if (configError) throw refuse(`its configs cannot be synced: ${configError.message}`)
+  if (configError) throw refuse(`its configs cannot be synced from the source: ${configError.message}`)
   const { blocker } = await previewRelease(destination, record)
   if (blocker !== undefined) throw refuse(blocker)
   return await querySource(link.name, source, async () => {
@@ -163,10 +163,14 @@ async function assertReversible(
 /** The peer's error may have been fixed since its last check, so it causes a warning, not a refusal. */
 function peerWarnings(contents: StatusContents, { linkId, name }: LinkRecord): string[] {
   const problem = peerProblem(contents, linkId)
-  if (problem === undefined) return []
+  const weakness = contents.cluster?.fenceWeakness
   return [
-    `The reverse waits while the other side of link '${name}' has an error. Its last check reported: "${problem}"`,
-  ]
+    problem &&
+      `The reverse waits while the other side of link '${name}' has an error. Its last check reported: "${problem}"`,
+    weakness &&
+      'Stop the producers first, because the remote cluster cannot block them. The reverse waits until they have ' +
+        `stopped. Its nodes report: "${weakness}"`,
+  ].filter(text => text !== undefined)
 }
 
 interface OtherSide {
@@ -181,11 +185,10 @@ async function assertSourceTakesPart(
   { source, contents, link, refuse }: OtherSide,
 ): Promise<void> {
   const { sourceTopic, sourceTopicId } = record
-  if (!contents.takesReverses)
-    throw refuse(
-      'the remote cluster runs an older version of Lockstep that cannot reverse its topics, ' +
-        'or cannot truncate its logs',
-    )
+  const { takesReverses, reverseBlocker } = contents.cluster ?? {}
+  if (reverseBlocker !== undefined) throw refuse(`on the remote cluster, ${reverseBlocker}`)
+  if (!takesReverses)
+    throw refuse('the remote cluster runs an older version of Lockstep that cannot reverse its topics')
   const [topic] = await source.describeTopics([sourceTopic])
   if (topic?.topicId !== sourceTopicId)
     throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: sourceTopic, link: link.name })

@@ -15,12 +15,15 @@ import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-fact
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'throttledCreations'>
 
 export interface UnmirroredTopic {
   readonly sourceTopic: string
-  /** `due`: only the next poll is missing. `blocked`: the filters include it, but it cannot be mirrored. */
-  readonly kind: 'due' | 'blocked' | 'not-included'
+  /**
+   * `due`: only the next poll is missing. `throttled`: its creation waits for a quota, which no poll shortens.
+   * `blocked`: the filters include it, but it cannot be mirrored.
+   */
+  readonly kind: 'due' | 'throttled' | 'blocked' | 'not-included'
   /** A complete sentence, for the operator. */
   readonly reason: string
 }
@@ -36,7 +39,7 @@ const FILTER_CONDITIONS: ReadonlySet<ConditionName> = new Set([
 ])
 
 /** Throws if the pattern is invalid. */
-function matcherOf(selection: MirrorSelection): (mirrorTopic: string) => boolean {
+export function matcherOf(selection: MirrorSelection): (mirrorTopic: string) => boolean {
   if ('names' in selection) return topic => selection.names.includes(topic)
   const pattern = RE2JS.compile(selection.pattern)
   return topic => pattern.matches(topic)
@@ -69,6 +72,9 @@ export async function unmirroredTopics(
       const judged = topicFacts(context, facts, { name: sourceTopic, atSource: { kind: 'found', topic }, origins })
       // The link's own creation holds the name, and is about to give the topic its mirror.
       const isBeingCreated = context.desired.creationOf(judged.mirrorTopic)?.linkId === link.linkId
+      const throttled = isBeingCreated ? context.throttledCreations.reasonOf(judged.mirrorTopic) : undefined
+      if (throttled !== undefined)
+        return { sourceTopic, kind: 'throttled', reason: `The creation of its mirror waits, because ${throttled}.` }
       const blockers = autoCreateConditions(isBeingCreated ? { ...judged, owner: undefined } : judged).filter(isBlocker)
       // A mirror of this cluster's own topic has nothing to move.
       if (blockers.some(({ reason }) => reason === 'LOOP')) return []

@@ -20,7 +20,16 @@ import type { ActionResult } from '../stop/mirror-positions.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'operations' | 'destination' | 'admin' | 'incidents' | 'clock' | 'logger' | 'runtime'
+  | 'desired'
+  | 'changes'
+  | 'operations'
+  | 'destination'
+  | 'admin'
+  | 'incidents'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'undisturbed'
 >
 
 /** Long enough for several polls by the peer, which polls at least every two seconds. */

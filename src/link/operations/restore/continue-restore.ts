@@ -8,16 +8,19 @@ import { messageOf, OperationalError } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Phase } from '../../../core/phases.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
+import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { takeoverOf } from '../../state/abilities.ts'
+import { adoptRestored, takeoverOf } from '../../state/abilities.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
 import { settleGroups } from '../../tasks/groups/settle-groups.ts'
 import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
 import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
-import { planRestore } from './plan-restore.ts'
+import { missingExport } from './plan-recopy.ts'
+import { planRestore, type RestorePlan } from './plan-restore.ts'
+import { replaceWriteBlock } from './replace-write-block.ts'
 import { exportNotes, exportPaths, truncateTails } from './truncate-tails.ts'
 
 export type RestoreContext = Pick<
@@ -34,12 +37,36 @@ export type RestoreContext = Pick<
   | 'logger'
   | 'runtime'
   | 'published'
+  | 'undisturbed'
 >
 
 /** The truncations that a restore has decided on. */
 export interface DecidedRestore {
   readonly truncations: readonly TruncationRecord[]
   readonly warnings: readonly Warning[]
+  readonly recopy?: RecopyView
+}
+
+/** The operator's consent to a new copy. It is not stored, so a restore that the reconciler continues has none. */
+export interface RecopyConsent {
+  readonly recopy?: boolean | undefined
+  readonly paused?: boolean | undefined
+  readonly exported?: readonly ExportedRange[] | undefined
+}
+
+export interface Recopier extends RecopyConsent {
+  /** Records the intent to replace the fenced topic. */
+  replace(plan: RestorePlan): Promise<void>
+}
+
+/** Throws unless the plan needs no new copy, or the operator has asked for one. A dry run needs no export. */
+export function assertConsent({ topic, recopy }: RestorePlan, consent: RecopyConsent, { isDryRun = false } = {}): void {
+  if (!recopy) return
+  if (!consent.recopy) throw linkError('MIRROR_NEEDS_RECOPY', { topic: topic.name, reason: recopy.reason })
+  const reason = consent.paused
+    ? 'a new copy cannot begin as a paused mirror. Leave out --paused'
+    : !isDryRun && missingExport(recopy.view, consent.exported ?? [])
+  if (reason) throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
 }
 
 export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
@@ -49,6 +76,7 @@ export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
 export async function continueRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<void> {
   const record = context.desired.mirror(id.linkId, id.mirrorTopic)
   if (!record || record.topicId !== (id.topicId ?? record.topicId) || !isRestoring(record)) return
+  if (context.desired.isBeingReplaced(record)) return
   try {
     if (isReturning(record)) return await finishGivingBack(context, id)
     if (record.restore?.givenUp !== undefined) return await finishGivingUp(context, id)
@@ -64,12 +92,21 @@ export async function continueRestore(context: RestoreContext, id: MirrorId, pha
  * Finds the truncation offsets again, now that clients can no longer write, and records them durably. If the topic
  * cannot be restored, this cancels the restore and rejects with MIRROR_CANNOT_RESTORE.
  */
-export async function decideRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
+export async function decideRestore(
+  context: RestoreContext,
+  id: MirrorId,
+  phase: Phase,
+  recopier?: Recopier,
+): Promise<DecidedRestore> {
   const { topicId, linkId, mirrorTopic } = context.changes.current(id)
   const link = context.desired.link(linkId)
   const topic = context.destination.topicById(topicId)
   if (!link || !topic) throw linkError('MIRROR_NOT_FOUND', { topic: mirrorTopic, link: link?.name ?? linkId })
+  // A late request of the topic's last release would remove the new fence, so that clients write to a mirror.
+  if (context.destination.fence) await context.undisturbed()
   await phase.barrier()
+  // The peer's ACL sync must know that the ACLs which appear now belong to a fence.
+  if (takeoverOf(context).adoption) await context.published()
   await takeoverOf(context).takeOver(topicId)
   await mapAll([...Array(topic.partitions).keys()], async partition => {
     const log = await context.destination.openNodeLog(topicId, partition)
@@ -82,15 +119,27 @@ export async function decideRestore(context: RestoreContext, id: MirrorId, phase
   // publishes its state before it reads the other's, so at least one of them sees the conflict.
   await context.published()
   try {
-    const { truncations, warnings } = await planRestore(context, link, { name: mirrorTopic, phase })
+    const plan = await planRestore(context, link, { name: mirrorTopic, phase })
+    const { truncations, warnings, rebatchedEnds, recopy } = plan
     await phase.barrier()
+    assertConsent(plan, recopier ?? {})
+    if (recopy) {
+      await recopier?.replace(plan)
+      return { truncations, warnings, recopy: recopy.view }
+    }
     const records = sum(truncations)
     const reason = `${records} record(s) that the remote cluster does not have are being truncated`
     const decided = await context.changes.transition(id, { event: 'caughtUp', reason }, record => {
       const givenUp = record.restore?.givenUp ?? record.reversal?.givenUp
       if (givenUp !== undefined) throw new Error(`the restore was cancelled: ${givenUp}`)
       if (!record.restore) return record
-      return { ...record, startOffsets: starts(record, truncations), restore: { ...record.restore, truncations } }
+      const restore = { ...record.restore, truncations }
+      return {
+        ...record,
+        startOffsets: starts(record, truncations),
+        restore,
+        ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
+      }
     })
     return { truncations, warnings: [...warnings, ...coded('TRUNCATION', ...exportNotes(context, decided))] }
   } catch (error) {
@@ -117,6 +166,8 @@ async function finishRestore(context: RestoreContext, id: MirrorId, phase: Phase
   const { paused, truncations } = record.restore
   // A Kafka broker may have become the leader since the truncation was decided.
   if (takeoverOf(context).transfer) await takeoverOf(context).takeOver(record.topicId)
+  await adoptRestored(context, record)
+  await replaceWriteBlock(context, record.mirrorTopic)
   await truncateTails(context, record, phase)
   const groups = await phase.once(settleGroups, context, record)
   if (sum(truncations) > 0) context.incidents.count('fork')

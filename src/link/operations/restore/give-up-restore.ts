@@ -3,11 +3,12 @@
  * reconciler completes an interrupted cancellation.
  */
 
+import { textsOf } from '../../../core/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'logger'>
+type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'admin' | 'logger' | 'undisturbed'>
 
 /** The caller holds the mirror's queue. If removing the external fence fails, the reconciler retries it. */
 export async function giveUpRestore(context: Context, id: MirrorId, reason: string): Promise<void> {
@@ -45,7 +46,9 @@ export async function finishGivingUp(context: Context, id: MirrorId): Promise<vo
   const { plan, givenUp } = record.restore
   const keptAcls = keptFenceAcls(desired, record)
   const request = { topicId, action: 'failover', plan, endOffsets: [], configs, keptAcls } as const
-  const reason = [givenUp, ...(await admin().handOver.complete(request))].join('; ')
+  // A deposed coordinator's request to fence the topic would otherwise keep clients out for good.
+  await context.undisturbed()
+  const reason = [givenUp, ...textsOf(await admin().handOver.complete(request))].join('; ')
   await changes.transition(id, { event: 'failover', reason })
   logger.info('a restore was cancelled', { topic: id.mirrorTopic, reason })
 }

@@ -4,12 +4,20 @@
  */
 
 import { mapBounded } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Phase } from '../../../core/phases.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
+import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import type { BothCopies } from '../../mirror/partition/compare-batches.ts'
+import { type BothCopies, queryBounds, type SourceBounds } from '../../mirror/partition/compare-batches.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
-import { findTruncationOffset } from '../../mirror/partition/truncation-offset.ts'
+import { findCommonRecords } from '../../mirror/partition/shared-records.ts'
+import {
+  findTruncationOffset,
+  sourceEpochBelow,
+  type TruncationOffset,
+} from '../../mirror/partition/truncation-offset.ts'
 import type { DestinationTopic, SourceTopic } from '../../ports/index.ts'
 import { checkedChain } from '../../remote/status/chain-rules.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
@@ -17,11 +25,13 @@ import type { MirrorChain } from '../../remote/status/source-chain.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isMirroring } from '../../remote/status/status-records.ts'
 import { type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
+import { takeoverOf } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
+import { type ComparedPartition, planRecopy } from './plan-recopy.ts'
 import { recordedEnds } from './recorded-ends.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'admin' | 'clock' | 'runtime'>
 
 /** Partitions that are compared concurrently. */
 const parallel = 8
@@ -32,6 +42,11 @@ export interface RestorePlan {
   readonly chain: MirrorChain
   /** Index = partition. */
   readonly truncations: readonly TruncationRecord[]
+  readonly partitions: readonly ComparedPartition[]
+  /** See `MirrorRecord.rebatchedEnds`. Empty unless the remote cluster alone is in client mode. */
+  readonly rebatchedEnds: readonly number[]
+  /** Present if the topic can become a mirror only by a new copy. */
+  readonly recopy?: { readonly reason: string; readonly view: RecopyView }
   readonly warnings: readonly Warning[]
 }
 
@@ -42,6 +57,7 @@ export async function planRestore(
   { name, phase }: { readonly name: string; readonly phase: Phase },
 ): Promise<RestorePlan> {
   const refuse = (reason: string) => linkError('MIRROR_CANNOT_RESTORE', { topic: name, reason })
+  await assertAdoptable(context, localTopic(context, link, { name, refuse }), refuse)
   const topic = localTopic(context, link, { name, refuse })
   const { source, status, runtime } = requireRunning(context, link.linkId)
   if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link: link.name })
@@ -59,25 +75,118 @@ export async function planRestore(
       throw refuse(`it has ${topic.partitions} partitions, but the remote topic has ${sourceTopic.partitions.length}`)
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
     const warnings = coded('CHAIN_NOT_CHECKED', ...unchecked)
-    const truncations = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
-      const limit = limits.get(partition)
-      if (limit === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
+    const { appender } = context.destination
+    const rebatches = peer.contents.cluster?.rebatches === true && comparison === 'batch'
+    const own = context.desired.mirror(link.linkId, name)
+    const isCompacted = context.destination.topicConfig(topic.topicId, 'cleanup.policy')?.value?.includes('compact')
+    const partitions = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
+      const recorded = limits.common.get(partition)
+      if (recorded === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
+      // A recopy deletes the log, so the export must have the records that only this cluster has committed.
+      const isPeersStop = comparison === 'record' && limits.ofPeer.get(partition) === recorded
+      const limit = Math.min(recorded, (isPeersStop ? limits.abortedFrom.get(partition) : undefined) ?? recorded)
       const log = await context.destination.openLog(topic.topicId, partition)
-      const found = await findTruncationOffset(
-        { source: behindBarriers(source, phase), sourceTopic: name, partition, log, comparison },
-        limit,
-      )
+      const known = (own?.topicId === topic.topicId && own.rebatchedEnds?.[partition]) || 0
+      const copies = {
+        source: behindBarriers(source, phase),
+        sourceTopic: name,
+        partition,
+        log,
+        comparison,
+        rebatchedEnd: known,
+        isCompacted: isCompacted === true,
+      }
+      const remote = await queryBounds(copies)
+      // The offsets just below the limit are a client-mode copy, unless this cluster has mirrored them.
+      const isPeersCopy = limit <= Math.max(limits.ofPeer.get(partition) ?? 0, known) && remote.earliest < limit
+      const isByRecord = comparison === 'record' || (rebatches && isPeersCopy)
+      const found: Found | string = isByRecord
+        ? await compareByRecord(copies, limit, remote)
+        : await findTruncationOffset(copies, limit, remote)
       if (typeof found === 'string') throw refuse(`partition ${partition}: ${found}`)
       warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
       const { offset, sourceEpoch } = found
-      const { logEndOffset: endOffset } = log.state()
+      const { logStartOffset, logEndOffset: endOffset } = log.state()
+      const divergence =
+        found.divergence ?? (offset < endOffset && !appender.truncate ? diverged(offset, endOffset) : undefined)
       const refusal =
-        offset < endOffset && (await context.destination.appender.truncationRefusal(topic.topicId, partition, offset))
+        offset < endOffset && !divergence && (await appender.truncationRefusal(topic.topicId, partition, offset))
       if (refusal) throw refuse(refusal)
-      return { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
+      const truncation = { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
+      const rebatchedEnd = isByRecord ? offset : Math.min(known, offset)
+      return { ...truncation, truncation, logStartOffset, remote, rebatchedEnd, divergence }
     })
-    return { topic, sourceTopic, chain, truncations, warnings }
+    const plan = {
+      topic,
+      sourceTopic,
+      chain,
+      partitions,
+      truncations: partitions.map(({ truncation }) => truncation),
+      rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
+    }
+    const [first, ...others] = partitions.filter(({ divergence }) => divergence !== undefined)
+    if (!first) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
+    const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
+    const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
+    const subject = { topic: name, topicId: topic.topicId, source, bytesPerSecondMax, clock: context.clock }
+    const reason = `in partition ${first.partition}, ${first.divergence}${more}`
+    return { ...plan, warnings, recopy: { reason, view: await planRecopy(subject, partitions) } }
   })
+}
+
+/** `divergence` says why the log can neither continue nor be truncated. */
+type Found = TruncationOffset & { readonly divergence?: string }
+
+const diverged = (offset: number, endOffset: number): string =>
+  `the log ends at offset ${endOffset}, but the clusters agree only below offset ${offset}`
+
+/** A log that is compared by record can continue only at its end. */
+async function compareByRecord(copies: BothCopies, limit: number, remote: SourceBounds): Promise<Found> {
+  const { logStartOffset, logEndOffset } = copies.log.state()
+  const { offset, isProved } = await findCommonRecords(copies, limit, remote)
+  const unproved = `records below offset ${offset} could not be compared, because the clusters have none in common`
+  const found = {
+    offset: Math.max(offset, logStartOffset),
+    sourceEpoch: await sourceEpochBelow(copies, offset, remote),
+    warnings: isProved ? [] : [unproved],
+  }
+  const ends = `the log ends at offset ${logEndOffset}`
+  if (offset < logEndOffset) return { ...found, divergence: diverged(offset, logEndOffset) }
+  // Skipping the offsets in between would delete the whole log.
+  if (logStartOffset < logEndOffset && logEndOffset < remote.earliest)
+    return { ...found, divergence: `${ends}, but the remote log starts at offset ${remote.earliest}` }
+  // A mirror of whole batches cannot continue inside a batch of the remote copy.
+  if (copies.comparison === 'batch' && logEndOffset < limit)
+    return { ...found, divergence: `${ends}, but the remote cluster has mirrored it up to offset ${limit}` }
+  return found
+}
+
+function historyWarning(partitions: readonly ComparedPartition[]): string | undefined {
+  const longer = partitions.filter(
+    ({ logStartOffset, offset, remote }) => logStartOffset < Math.min(offset, remote.earliest),
+  )
+  if (longer.length === 0) return undefined
+  const ranges = longer.map(({ partition, remote }) => `partition ${partition} below offset ${remote.earliest}`)
+  return (
+    `Only this cluster has the records of ${listed(ranges)}. A mirror deletes them when it follows the log start ` +
+    'offset of its source, unless it has its own retention.'
+  )
+}
+
+/** The marker of an open transaction would move the log end after the comparison. */
+async function assertAdoptable(context: Context, { topicId }: DestinationTopic, refuse: Refuse): Promise<void> {
+  const { adoption } = takeoverOf(context)
+  if (!adoption) return
+  const refusal = await adoption.refusal(topicId)
+  if (refusal !== undefined) throw refuse(refusal)
+  const producerIds = await adoption.pendingTransactions(topicId).catch(error => {
+    throw new Error(`its open transactions are unknown: ${messageOf(error)}`, { cause: error })
+  })
+  if (producerIds.size > 0)
+    throw refuse(
+      `it has open transactions of the producer ids ${listed([...producerIds].map(String))}. Stop its producers on this ` +
+        'cluster, and try again when the transactions have timed out. kafka-transactions.sh finds those that hang',
+    )
 }
 
 /** The next read may succeed, so this error is retriable and does not cancel the restore. */

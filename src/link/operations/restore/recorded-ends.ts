@@ -17,13 +17,14 @@ interface Stopped {
  * By partition, the offset at which a mirror stopped and the copies diverge. If both clusters have a stop point, after
  * several switchovers, the larger counts. The end of a source that withdrew from a reverse counts only if its mirror
  * has no stop point, because the mirror may have stopped with fewer records, or none. A partition added after a stop
- * has no records in common.
+ * has no records in common. `ofPeer` has only the remote cluster's stop points, and `abortedFrom` says where the
+ * transactions begin that their stop has aborted.
  */
 export function recordedEnds(
   { desired, destination }: Pick<OperationContext, 'desired' | 'destination'>,
   { linkId }: Pick<LinkRecord, 'linkId'>,
   of: { readonly topic: DestinationTopic; readonly sourceTopic: SourceTopic; readonly contents: StatusContents },
-): ReadonlyMap<number, number> {
+): Record<'common' | 'ofPeer' | 'abortedFrom', ReadonlyMap<number, number>> {
   const { topic, sourceTopic, contents } = of
   const { topicId } = sourceTopic
   const points = contents.stopPoints(topicId).filter(point => {
@@ -34,7 +35,15 @@ export function recordedEnds(
   const own = desired.mirror(linkId, topic.name)
   const isOwn = own?.topicId === topic.topicId && own.sourceTopicId === topicId
   const here = isOwn ? [{ points: own.stopPoints, partitions: own.startOffsets.length }] : []
-  return endsOf([{ points, partitions }, ...here], topic.partitions)
+  const aborted = points.flatMap(({ partition, abortedFrom }) =>
+    abortedFrom === undefined ? [] : [[partition, abortedFrom] as const],
+  )
+  const there = { points, partitions }
+  return {
+    common: endsOf([there, ...here], topic.partitions),
+    ofPeer: endsOf([there], topic.partitions),
+    abortedFrom: new Map(aborted),
+  }
 }
 
 /** `partitions` is the topic's current partition count. */

@@ -87,7 +87,11 @@ async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestor
         })
         const limit = await firstForeignOffset(desired, record, { partition, log })
         if (limit === undefined) return []
-        const found = await findTruncationOffset({ source, sourceTopic, partition, log, comparison }, limit)
+        const rebatchedEnd = record.rebatchedEnds?.[partition]
+        const found = await findTruncationOffset(
+          { source, sourceTopic, partition, log, comparison, rebatchedEnd },
+          limit,
+        )
         if (typeof found === 'string') throw refusal(id, `partition ${partition}: ${found}`)
         warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
         const { offset, sourceEpoch } = found

@@ -12,13 +12,25 @@ import type { MirrorRecord, RestoreRecord, TruncationRecord } from '../../state/
 import { entryState } from '../../state/transition.ts'
 import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
-import { type DecidedRestore, decideRestore, type RestoreContext, sum } from './continue-restore.ts'
+import {
+  assertConsent,
+  type DecidedRestore,
+  decideRestore,
+  type Recopier,
+  type RecopyConsent,
+  type RestoreContext,
+  sum,
+} from './continue-restore.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
 
 type Context = RestoreContext & Pick<OperationContext, 'operations' | 'topicConfigs' | 'chains' | 'reconcile'>
 
-export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'> {
+/** The operator's consent and export are not stored, so the reconciler cancels the restore. */
+const NOT_CONTINUED =
+  '. The node does not continue a recopy that it has not recorded. Repeat the request when the topic is writable again'
+
+export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'>, RecopyConsent {
   readonly phases: Phases
 }
 
@@ -26,18 +38,23 @@ export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restor
  * Resolves when the truncation offsets are durable. The reconciler does the rest. A rejection with
  * MIRROR_CANNOT_RESTORE leaves no lasting change. MIRROR_BUSY means that the restore was accepted and is retried.
  */
-export async function restoreMirror(context: Context, id: MirrorId, options: RestoreOptions): Promise<ActionResult> {
+export async function restoreMirror(
+  context: Context,
+  id: MirrorId,
+  options: RestoreOptions & Recopier,
+): Promise<ActionResult> {
   if (hasFailed(context, id)) return resultOf(await repairMirror(context, id, options.paused ?? false))
   if (options.exportDivergent && !context.tailExports)
     throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'this node cannot export records' })
   // The plan is made outside the queues, so that no other action waits for an unresponsive source. A refusal at this
   // point changes nothing.
   const plan = await options.phases.run(phase => prepare(context, id, phase).finally(phase.barrier))
+  assertConsent(plan, options)
   const decided = await context.operations.run(topicNameQueue(id.mirrorTopic), () =>
     context.operations.run(mirrorQueue(id), () =>
       options.phases.run(async phase => {
         await accept(context, id, { found: plan, options })
-        return await decide(context, id, phase)
+        return await decide(context, id, phase, { ...options, isRecopy: plan.recopy !== undefined })
       }),
     ),
   )
@@ -46,13 +63,15 @@ export async function restoreMirror(context: Context, id: MirrorId, options: Res
 }
 
 /** What a restore would truncate now. Changes nothing. */
-export async function previewRestore(
-  context: Context,
-  id: MirrorId,
-  { phases }: RestoreOptions,
-): Promise<ActionResult> {
+export async function previewRestore(context: Context, id: MirrorId, options: RestoreOptions): Promise<ActionResult> {
   if (hasFailed(context, id)) return resultOf(await previewRepair(context, id))
-  return resultOf(await phases.run(phase => prepare(context, id, phase)))
+  const plan = await options.phases.run(phase => prepare(context, id, phase))
+  assertConsent(plan, options, { isDryRun: true })
+  return resultOf({
+    truncations: plan.truncations,
+    warnings: plan.warnings,
+    ...(plan.recopy && { recopy: plan.recopy.view }),
+  })
 }
 
 const hasFailed = ({ desired }: Context, { linkId, mirrorTopic }: MirrorId): boolean =>
@@ -128,17 +147,23 @@ function closedFor(
   }
 }
 
-async function decide(context: Context, id: MirrorId, phase: Phase): Promise<DecidedRestore> {
+async function decide(
+  context: Context,
+  id: MirrorId,
+  phase: Phase,
+  recopier: Recopier & { readonly isRecopy: boolean },
+): Promise<DecidedRestore> {
   try {
-    return await decideRestore(context, id, phase)
+    return await decideRestore(context, id, phase, recopier)
   } catch (error) {
     if (error instanceof OperationalError && !error.row.retriable) throw error
-    const details = { action: 'truncate-and-restore', step: 'find the last common offset', reason: messageOf(error) }
+    const reason = messageOf(error) + (recopier.isRecopy ? NOT_CONTINUED : '')
+    const details = { action: 'truncate-and-restore', step: 'find the last common offset', reason }
     throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, ...details }, error)
   }
 }
 
-function resultOf({ truncations, warnings }: DecidedRestore): ActionResult {
+function resultOf({ truncations, warnings, recopy }: DecidedRestore): ActionResult {
   return {
     partitions: truncations.map(({ partition, offset }) => ({
       partition,
@@ -151,6 +176,7 @@ function resultOf({ truncations, warnings }: DecidedRestore): ActionResult {
     warnings,
     messagesTruncated: sum(truncations),
     truncation: truncations.map(truncationOf),
+    ...(recopy && { recopy }),
   }
 }
 

@@ -18,9 +18,11 @@ type Context = Pick<OperationContext, 'desired' | 'journal' | 'destination' | 't
 const parallel = 4
 
 export async function truncateTails(context: Context, record: MirrorRecord, phase: Phase): Promise<void> {
+  // Without truncation, a log that has grown since the decision fails its mirror, as after any foreign write.
+  const canTruncate = context.destination.appender.truncate !== undefined
   const truncated = await mapBounded(record.restore?.truncations ?? [], parallel, async truncation => {
     const log = await context.destination.openNodeLog(record.topicId, truncation.partition)
-    if (log.state().logEndOffset > truncation.offset) {
+    if (canTruncate && log.state().logEndOffset > truncation.offset) {
       const tail = exportedTail(record, truncation)
       if (tail && context.tailExports) await exportTail(context.tailExports, log, tail)
       await truncateLog(
@@ -32,7 +34,8 @@ export async function truncateTails(context: Context, record: MirrorRecord, phas
     }
     return { ...truncation, log }
   })
-  await mapAll(truncated, ({ partition, log }) => awaitReplicasTruncated(context.clock, partition, log))
+  if (canTruncate)
+    await mapAll(truncated, ({ partition, log }) => awaitReplicasTruncated(context.clock, partition, log))
   await phase.barrier()
   await mapAll(truncated, start => beginSourceEpochs(context, record, start))
 }

@@ -43,10 +43,12 @@ export interface RecoveryPlan {
   readonly groupPrefix: string
   /** The topics of earlier failovers that would make the recovery point older, if there are any. */
   readonly stoppedBefore: { readonly topics: readonly string[]; readonly pointMs: number } | undefined
-  /** The request's mirrors that the recovery point is about. */
-  readonly mirrors: readonly MirrorRecord[]
-  /** Those of them that keep records which the source has deleted. */
+  /** The request's mirrors that the recovery point says nothing about, because they became mirrors after it. */
+  readonly newer: readonly string[]
+  /** The request's mirrors that keep records which the source has deleted. */
   readonly trailing: ReadonlySet<string>
+  /** The source names of the link's Streams changelogs, including progress topics and those of other requests. */
+  readonly changelogs: readonly string[]
   /** The synced offsets in the topics that this request stops. */
   readonly offsets: readonly SyncedOffset[]
 }
@@ -116,8 +118,9 @@ export async function planRecovery(
     rewindMs,
     rewindMaxMs,
     stoppedBefore,
-    mirrors,
+    newer: mirrors.flatMap(each => (choice && points.isNewer(each, choice.pointMs) ? each.mirrorTopic : [])),
     trailing,
+    changelogs: desired.mirrorsOf(linkId).flatMap(({ sourceTopic: name }) => (name.endsWith('-changelog') ? name : [])),
     offsets,
   }
 }

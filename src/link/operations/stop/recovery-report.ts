@@ -46,7 +46,7 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
   const wasForeign = ({ group, own }: SyncedOffset): boolean =>
     FOREIGN_STATES.has(runtime?.groupStates.of(group, placeText(own))?.state ?? '')
   const suspects = offsets.filter(offset => wasForeign(offset) || (choice?.rewinds && isUncovered(offset)))
-  const { inUse, conflicts, read } = await foreignGroups(context, suspects)
+  const { inUse, conflicts, read } = await foreignGroups(context, linkId, suspects)
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
@@ -215,7 +215,7 @@ function endAtSync(
 }
 
 /** What a failover leaves alone: the groups that have members here, and the offsets that a local client has committed. */
-async function foreignGroups({ destination, clock }: Context, offsets: readonly SyncedOffset[]) {
+async function foreignGroups({ desired, destination, clock }: Context, linkId: Uuid, offsets: readonly SyncedOffset[]) {
   const read = new Set<string>()
   const inUse = new Set<string>()
   /** By group and partition. */
@@ -227,6 +227,9 @@ async function foreignGroups({ destination, clock }: Context, offsets: readonly 
       read.add(group)
       if (found.hasMembers) inUse.add(group)
       const written = new Map(synced.map(({ own }) => [placeText(own), [own.offset, own.previousOffset]]))
+      // A periodic sync can commit after the plan was made. It records each offset before it commits it.
+      for (const now of desired.groupOffsets(linkId, group))
+        written.get(placeText(now))?.push(now.offset, now.previousOffset)
       for (const here of found.offsets)
         if (written.get(placeText(here))?.includes(here.offset) === false)
           conflicts.set(`${group} ${placeText(here)}`, here.offset)

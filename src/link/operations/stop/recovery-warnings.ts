@@ -7,7 +7,7 @@ import { REWIND_KEY } from '../../config/recovery-configs.ts'
 import { commitAt, isBeforeFirstCommit, isBounded, rewindTarget } from '../../state/earlier-commits.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { lastSkipMs } from '../../tasks/recovery/recovery-points.ts'
-import { isNewerThan, pointText } from '../../tasks/recovery/round-list.ts'
+import { pointText } from '../../tasks/recovery/round-list.ts'
 import { NAMED_OFFSETS_MAX } from '../../tasks/recovery/uncovered-groups.ts'
 import type { RecoveryPlan, SyncedOffset } from './plan-recovery.ts'
 
@@ -31,15 +31,13 @@ const stateWarning = (group: string): string =>
   'reset it with kafka-streams-application-reset.'
 
 export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => Warning[] {
-  const { choice, heldBackBy, mirrors, stoppedBefore, givenUp, rewindMaxMs } = plan
+  const { choice, heldBackBy, newer, changelogs, stoppedBefore, givenUp, rewindMaxMs } = plan
   const pointMs = choice?.pointMs ?? 0
   const cause =
     heldBackBy.length > 0
       ? `These mirrors lack records that were written before the latest commits: ${listed(heldBackBy)}.`
       : "The source's end offsets were not read after the latest commits."
-  const newer = mirrors.flatMap(each => (choice && isNewerThan(each, pointMs) ? each.mirrorTopic : []))
   const ofNewer = newer.length > 0 && `These mirrors are newer than the recovery point: ${listed(newer)}.`
-  const changelogs = mirrors.flatMap(({ sourceTopic }) => (sourceTopic.endsWith('-changelog') ? sourceTopic : []))
   // Kafka Streams names its group and its internal topics after its application.id.
   const stateWarnings = ({ all }: RecoveredTopic): string[] =>
     [...new Set(all.map(({ group }) => group))]
@@ -55,7 +53,8 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
     const unprotected = choice?.rewinds ? [] : since(pointMs)
     const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
     const isRewound = choice?.rewinds && uncovered.offsets.length > 0
-    const gaps = [...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
+    const ofUnplaced = choice?.rewinds && unplacedWarning([...uncovered.offsets, ...topic.foreign], pointMs)
+    const gaps = [ofUnplaced, ...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
     const unrewound = coded(
       'GROUPS_NOT_REWOUND',
       unprotected.length > 0 && latestWarning(plan, cause, riskOf(unprotected)),
@@ -104,9 +103,13 @@ function foreignWarning({ record, foreign }: RecoveredTopic, pointMs: number): s
   )
 }
 
-/** The reasons for which a rewind does not restore all output. */
+function unplacedWarning(offsets: readonly SyncedOffset[], pointMs: number): string | false {
+  const groups = groupsOf(offsets.filter(({ own }) => !commitAt(own, pointMs)))
+  return groups !== '' && `The link does not know where these groups were at the recovery point: ${groups}.`
+}
+
+/** The other reasons for which a rewind does not restore all output. */
 function gapsOf({ record, offsets }: RecoveredTopic, pointMs: number): (string | false)[] {
-  const unknown = groupsOf(offsets.filter(({ own }) => !commitAt(own, pointMs)))
   const held = groupsOf(
     offsets.filter(({ own, latest, resumesAt }) => {
       const target = rewindTarget(own, pointMs)
@@ -114,7 +117,6 @@ function gapsOf({ record, offsets }: RecoveredTopic, pointMs: number): (string |
     }),
   )
   return [
-    unknown !== '' && `The link does not know where these groups were at that time: ${unknown}.`,
     held !== '' && `These groups cannot return to the recovery point, as its records may have been deleted: ${held}.`,
     (lastSkipMs(record) ?? 0) >= pointMs && `The source has deleted records of ${record.mirrorTopic} since then.`,
   ]
@@ -157,4 +159,4 @@ function latestWarning({ request, choice, rewindMs, rewindMaxMs }: RecoveryPlan,
 }
 
 const groupsOf = (offsets: readonly SyncedOffset[]): string =>
-  listed([...new Set(offsets.map(({ group }) => group))].sort())
+  listed([...new Set(offsets.map(({ group }) => group))].sort(), NAMED_OFFSETS_MAX)

@@ -11,6 +11,7 @@ import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
 import { type FinalLog, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
+import { adoptRestored } from '../../state/abilities.ts'
 import { isReleased, RELEASED_WARNING } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import {
@@ -143,6 +144,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   const record = context.changes.current(id)
   const { mirrorTopic: topic, startOffsets } = record
   const partitions = ownPartitions(context, record)
+  await adoptRestored(context, record)
   const prepared = await admin().handOver.prepare({
     topic,
     topicId,

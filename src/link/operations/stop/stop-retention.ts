@@ -7,7 +7,7 @@ import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
-import { trueConfigs } from '../../remote/status/source-chain.ts'
+import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -38,7 +38,9 @@ export async function readSourceRetention(
     const [described, view] = await withDeadline(context.clock, SOURCE_MS, signal =>
       Promise.all([source.describeTopicConfigs(names, signal, RETENTION_KEYS), status.recent()]),
     )
-    for (const { topicId, sourceTopic: name, sourceTopicId } of mirrors) {
+    for (const mirror of mirrors) {
+      if (mayHaveUnpublishedFence(view, mirror)) continue
+      const { topicId, sourceTopic: name, sourceTopicId } = mirror
       const published = trueConfigs(view, { name, topicId: sourceTopicId })
       const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
       const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
@@ -51,6 +53,8 @@ export async function readSourceRetention(
 
 /** Must run before the fence is removed. Otherwise retention could delete data under the old limits first. */
 export async function protectRetention({ destination, topicConfigs }: Context, record: MirrorRecord): Promise<void> {
+  // A remembered -1 would skip the override, although another administrator may have set a limit since.
+  if (record.stopping?.keepsRetention) await destination.refreshTopicConfigs(record.topicId)
   const overrides = topicConfigs.retentionOverrides(record)
   for (const key of record.stopping?.keepsRetention ? RETENTION_KEYS : []) {
     const config = topicConfigs.of(record.topicId, key)
@@ -96,10 +100,20 @@ export async function withRetentionAtRisk(
   record: MirrorRecord,
   result: ActionResult,
 ): Promise<ActionResult> {
+  const unknown = (cause: string): ActionResult =>
+    warned(
+      result,
+      coded(
+        'RETENTION_DELETES',
+        `The data that retention will delete from "${record.mirrorTopic}" is unknown, because ${cause}.`,
+      ),
+    )
+  try {
+    await context.destination.refreshTopicConfigs(record.topicId)
+  } catch (error) {
+    return unknown(`its configs could not be read: ${messageOf(error)}`)
+  }
   const risk = await retentionAtRisk(context, record)
   if (risk.retentionBytesAtRisk !== undefined) return { ...result, ...risk }
-  const warning =
-    `The data that retention will delete from "${record.mirrorTopic}" is unknown, ` +
-    'because no available Lockstep node leads one of its partitions, or can read all of it.'
-  return warned(result, coded('RETENTION_DELETES', warning))
+  return unknown('no available Lockstep node leads one of its partitions, or can read all of it')
 }

@@ -12,7 +12,7 @@ import { ownRetentionOf } from '../../comparison/expected-records.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { compareClusters } from '../comparison/compare-clusters.ts'
+import { compareClusters, notCompared } from '../comparison/compare-clusters.ts'
 import type { ComparedRange, ComparisonProgress } from './compare-partition.ts'
 import { ReadPace } from './read-pace.ts'
 import { RetryingSource } from './retrying-source.ts'
@@ -124,7 +124,9 @@ export class Verification {
     const { context, linkId, topics } = this.#options
     const compared = compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS })
     await mapBounded(this.#topics, parallel, topic => this.#verifyTopic(topic))
-    this.#findings = await abortable(compared, this.#abort.signal).catch(() => [])
+    this.#findings = await abortable(compared, this.#abort.signal).catch(error => [
+      notCompared('source', 'The clusters', error),
+    ])
     for (const { partitions } of this.#topics)
       for (const partition of partitions) if (partition.state === 'WAITING') partition.state = 'CANCELLED'
     this.#endMs = this.#options.context.clock.nowMs()
@@ -161,6 +163,7 @@ export class Verification {
         ? `the source topic has id ${topic.topicId} instead of ${sourceTopicId}: it was deleted and recreated`
         : undefined
     if (reason !== undefined) throw linkError('VERIFICATION_IMPOSSIBLE', { topic: mirrorTopic, reason })
+    await context.destination.refreshTopicConfigs(topicId)
     const policy = 'cleanup.policy'
     const here = context.topicConfigs.of(topicId, policy)?.value
     const there = await requested
@@ -192,7 +195,12 @@ export class Verification {
     try {
       release = await slots.acquire(1, signal)
       partition.state = 'RUNNING'
-      const requested = { partition: partition.partition, from: request.fromOffset, to: request.toOffset }
+      const requested = {
+        partition: partition.partition,
+        from: request.fromOffset,
+        to: request.toOffset,
+        last: request.lastOffsets,
+      }
       const verdict = await verifyPartition(mirror, requested, (range, progress) => {
         partition.range = range
         partition.progress = progress

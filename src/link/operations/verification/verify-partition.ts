@@ -1,12 +1,13 @@
 /** Verifies one partition of a mirror: compares the range that both logs have, and reports the ranges it could not. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import { MISSING_RECORDS_REMEDY } from '../../comparison/compare-records.ts'
 import { isComparable, type OwnRetention } from '../../comparison/expected-records.ts'
+import { mayHaveReached } from '../../comparison/size-retention.ts'
 import { firstSourceRecord } from '../../comparison/source-record.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
-import { comparedAt, type Destination, type ReadableLog } from '../../ports/index.ts'
+import { CommittedEnd } from '../../mirror/partition/committed-end.ts'
+import { comparedAt, type Destination, type LogComparison, type ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { End } from './cleaned-keys.ts'
 import type { Difference } from './compare-batch-pair.ts'
@@ -32,6 +33,8 @@ export interface RequestedRange {
   /** Undefined means the start of the range that both logs have. */
   readonly from: number | undefined
   readonly to: number | undefined
+  /** Narrows the range to this many offsets at its end. */
+  readonly last?: number | undefined
 }
 
 export interface PartitionVerdict {
@@ -46,9 +49,6 @@ const chunkBytes = 512 * 1024
 const attemptsMax = 3
 /** Retention by size also counts the records above the high watermark, which are not compared. */
 const replicatedShare = 0.9
-/** An estimated size below this share of `retention.bytes` cannot have justified a deletion. */
-const estimatedShare = 0.25
-const samples = 8
 
 /** The offset range of each log. `to` is exclusive. */
 interface Bounds {
@@ -86,7 +86,7 @@ async function compactingLeader(mirror: VerifiedMirror, requested: RequestedRang
 
 class PartitionVerification {
   readonly #mirror: VerifiedMirror
-  readonly #requested: RequestedRange
+  #requested: RequestedRange
   #log: ReadableLog | undefined
 
   constructor(mirror: VerifiedMirror, requested: RequestedRange) {
@@ -98,6 +98,9 @@ class PartitionVerification {
     const { isCompacted } = this.#mirror
     const log = await this.#openLog()
     const bounds = await this.#bounds()
+    const whole = this.#rangeOf(bounds)
+    const sampledFrom = whole.to - (this.#requested.last ?? Number.POSITIVE_INFINITY)
+    if (sampledFrom > whole.from) this.#requested = { ...this.#requested, from: sampledFrom }
     const range = this.#rangeOf(bounds)
     const progress = newProgress(range.from)
     const isCovered = this.#reportUncovered(bounds, range, progress)
@@ -105,20 +108,24 @@ class PartitionVerification {
     // Kafka brokers lead a promoted topic, and they do not report how far they have compacted it.
     const compactedTo = log.state().cleanedOffset ?? (await log.compactedTo())
     const mirrorCleanedOffset = () => log.state().cleanedOffset ?? compactedTo
-    const ends = {
-      comparison: this.#mirror.destination.appender.comparison,
-      source: this.#sourceEnd(),
-      mirror: this.#mirrorEnd(log),
+    const endsBy = (comparison: LogComparison) => ({
+      comparison,
+      source: this.#sourceEnd(comparison),
+      mirror: comparison === 'record' ? new CommittedEnd(this.#mirrorEnd(log)) : this.#mirrorEnd(log),
       mirrorCleanedOffset,
       sourceIsCleaned: isCompacted || mirrorCleanedOffset() > 0,
       common: async () => commonOf(await this.#bounds()),
       present: async (end: End) =>
         end === 'mirror' ? (await log.refresh()).highWatermark : (await this.#bounds()).source.to,
-    }
+    })
+    const { comparison } = this.#mirror.destination.appender
+    const rebatchedEnd = this.#record().rebatchedEnds?.[this.#requested.partition] ?? 0
+    const split = Math.min(range.to, Math.max(range.from, rebatchedEnd))
     const before = progress.uncompared.length
     const difference =
       (await this.#missingRecord(bounds)) ??
-      (await comparePartition(ends, range, progress)) ??
+      (split > range.from ? await comparePartition(endsBy('record'), { ...range, to: split }, progress) : undefined) ??
+      (await comparePartition(endsBy(comparison), { ...range, from: split }, progress)) ??
       (await this.#unendedTransaction(log))
     const isWhole = !difference && progress.uncompared.length === before && this.#requested.to === undefined
     const isIncomplete = !isCovered || progress.uncompared.length > before
@@ -251,8 +258,7 @@ class PartitionVerification {
     if (missing.from >= missing.to) return false
     // Compaction can shrink a log after its size has justified a deletion, and clients write to a stopped mirror.
     const isSizeKnown = comparedBytes !== undefined && !isCompacted && stopPoints.length === 0
-    const isUnsure =
-      retentionBytes >= 0 && !isSizeKnown && (await this.#uncompactedBytes()) >= estimatedShare * retentionBytes
+    const isUnsure = !isSizeKnown && (await mayHaveReached(await this.#openLog(), retentionBytes))
     const reason = isUnsure
       ? 'the mirror has deleted records that are within its retention.ms. Whether its size had reached ' +
         'retention.bytes can no longer be determined'
@@ -263,23 +269,8 @@ class PartitionVerification {
     return !isUnsure
   }
 
-  /** Estimates the size of the local log if every offset had a record as large as those of its densest sample. */
-  async #uncompactedBytes(): Promise<number> {
-    const log = await this.#openLog()
-    const { logStartOffset, highWatermark } = await log.refresh()
-    const offsets = highWatermark - logStartOffset
-    let recordBytes = 0
-    for (let sample = 0; sample < Math.min(samples, offsets); sample++) {
-      const offset = logStartOffset + Math.floor((sample * offsets) / Math.min(samples, offsets))
-      const batches = [...batchesIn(await log.readBatches({ offset, maxBytes: chunkBytes }))]
-      const sumOf = (key: 'sizeBytes' | 'recordCount'): number => batches.reduce((sum, batch) => sum + batch[key], 0)
-      recordBytes = Math.max(recordBytes, sumOf('sizeBytes') / Math.max(1, sumOf('recordCount')))
-    }
-    return offsets * recordBytes
-  }
-
-  #sourceEnd(): ReadableEnd {
-    const { destination, source, pace, signal } = this.#mirror
+  #sourceEnd(comparison: LogComparison): ReadableEnd {
+    const { source, pace, signal } = this.#mirror
     const { partition } = this.#requested
     const { sourceTopic } = this.#record()
     const read = async (offset: number): Promise<Buffer> => {
@@ -289,7 +280,7 @@ class PartitionVerification {
           offset,
           maxBytes: pace.readBytes,
           takesTurns: true,
-          isolation: comparedAt(destination.appender.comparison),
+          isolation: comparedAt(comparison),
           signal: stop,
         }),
       )

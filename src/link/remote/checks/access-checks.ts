@@ -71,7 +71,7 @@ async function checkTopics(
       `Topic configs cannot be read: ${configsError.message}.`,
       grantHint('DESCRIBE_CONFIGS on the source topics'),
     )
-  else if (names.length > 0) checks.passed('DESCRIBE_CONFIGS', 'The link can read topic configs.')
+  else if (own.length > closed.length) checks.passed('DESCRIBE_CONFIGS', 'The link can read topic configs.')
 }
 
 async function checkStatusTopic(checks: CheckList, topics: SurveyedTopics, { source }: AccessSubject): Promise<void> {

@@ -6,6 +6,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { SourceError, type SourceTopicConfig } from '../../ports/index.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { StatusContents } from './status-contents.ts'
 import { type ChainEnd, type ChainHop, hopsMax, isMirroring, type MirrorStatus } from './status-records.ts'
 
@@ -85,6 +86,17 @@ export function trueConfigs(
   const record = contents && mirrorOf(contents, topic)
   if (!record || record.configs.length === 0) return undefined
   return new Map(record.configs.map(({ name, value, overridden }) => [name, { value, overridden }]))
+}
+
+/**
+ * True if the source of this mirror may have the write fence of a reverse, although the view does not show that. Its
+ * configs must then not be copied, because a failover would keep the fence's values for good.
+ */
+export function mayHaveUnpublishedFence(view: SourceStatusView, mirror: MirrorRecord): boolean {
+  const { state, reversal, sourceTopic: name, sourceTopicId: topicId } = mirror
+  if (!reversal || (state !== 'PENDING_SYNCHRONIZE' && state !== 'PENDING_STOPPED')) return false
+  const contents = view.kind === 'read' || view.kind === 'failed' ? view.contents : undefined
+  return !contents || !mirrorOf(contents, { name, topicId })
 }
 
 /** The principals that a mirror's write fence names. Undefined unless the source publishes a running mirror. */

@@ -131,7 +131,8 @@ export class SourceStatus {
       this.#reading = undefined
       return undefined
     }
-    const range = { earliest: await this.#offset('earliest', signal), latest: await this.#offset('latest', signal) }
+    const [earliest, latest] = await Promise.all([this.#offset('earliest', signal), this.#offset('latest', signal)])
+    const range = { earliest, latest }
     const reading = this.#continued(topic, range, nowMs)
     this.#reading = reading
     let bytes = 0

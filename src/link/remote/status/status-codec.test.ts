@@ -85,7 +85,13 @@ test('every record comes back as it was published', () => {
       deepEqual(recordOf(decodeStatusRecord(linkStatusRecord(ofLink))), ofLink)
       deepEqual(recordOf(decodeStatusRecord(mirrorStatusRecord(ofMirror))), ofMirror)
       deepEqual(recordOf(decodeStatusRecord(stopPointStatusRecord(ofPoint))), ofPoint)
-      const cluster = { clusterId, takesReverses: ofLink.isPaused }
+      const cluster = {
+        clusterId,
+        takesReverses: ofLink.isPaused,
+        rebatches: ofReversal.paused,
+        reverseBlocker: ofLink.problem,
+        fenceWeakness: ofLink.groupFilters,
+      }
       deepEqual(recordOf(decodeStatusRecord(clusterStatusRecord(cluster))), cluster)
       deepEqual(recordOf(decodeStatusRecord(reversalStatusRecord(ofReversal))), ofReversal)
     }),

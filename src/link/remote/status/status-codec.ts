@@ -38,7 +38,13 @@ const clusterTable = message({
   name: 'LockstepClusterStatusValue',
   versions: '0',
   flexibleFrom: 0,
-  fields: { clusterId: string(), takesReverses: bool({ tag: 0 }) },
+  fields: {
+    clusterId: string(),
+    takesReverses: bool({ tag: 0 }),
+    rebatches: bool({ tag: 1 }),
+    reverseBlocker: optionalString({ tag: 2 }),
+    fenceWeakness: optionalString({ tag: 3 }),
+  },
 })
 
 const linkTable = message({
@@ -87,6 +93,7 @@ const stopPointTable = message({
     timeMs: long(),
     sourceEpochs: array(struct({ epoch: int32(), firstOffset: long() })),
     ofSource: bool({ tag: 0 }),
+    abortedFrom: optionalLong({ tag: 1 }),
   },
 })
 
@@ -157,7 +164,13 @@ const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusC
     return { kind: 'reversal', key, record: { ...mirrorOf(key), ...reversalTable.decode(body, version) } }
   },
   [statusKinds.stopPoint]: (key, body) => {
-    const record = { ...mirrorOf(key), partition: key.partition, ...stopPointTable.decode(body, version) }
+    const { abortedFrom, ...point } = stopPointTable.decode(body, version)
+    const record = {
+      ...mirrorOf(key),
+      partition: key.partition,
+      ...point,
+      ...(abortedFrom !== undefined && { abortedFrom }),
+    }
     return { kind: 'stop-point', key, record }
   },
 }

@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { type StateKey, stateKeyText } from '../../state/records/state-key.ts'
 import type { StatusChange } from './status-codec.ts'
 import { clusterStatusKey, reversalStatusKey, statusKinds } from './status-key.ts'
-import type { LinkStatus, MirrorStatus, ReversalStatus, StopPointStatus } from './status-records.ts'
+import type { ClusterStatus, LinkStatus, MirrorStatus, ReversalStatus, StopPointStatus } from './status-records.ts'
 
 /** The maximum number of keys kept per cluster. */
 const keysMax = 500_000
@@ -51,14 +51,13 @@ export class StatusContents {
 
   /** Undefined until the cluster's first publication is complete. */
   get clusterId(): string | undefined {
-    const kept = this.#kept.get(stateKeyText(clusterStatusKey))
-    return kept?.kind === 'cluster' ? kept.record.clusterId : undefined
+    return this.cluster?.clusterId
   }
 
-  /** True if the cluster can take part in a reverse. */
-  get takesReverses(): boolean {
+  /** What the cluster can do in a reverse or a restore. Undefined until its first publication is complete. */
+  get cluster(): ClusterStatus | undefined {
     const kept = this.#kept.get(stateKeyText(clusterStatusKey))
-    return kept?.kind === 'cluster' && kept.record.takesReverses
+    return kept?.kind === 'cluster' ? kept.record : undefined
   }
 
   links(): LinkStatus[] {

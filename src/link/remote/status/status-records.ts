@@ -6,6 +6,12 @@ export interface ClusterStatus {
   readonly clusterId: string
   /** The cluster can turn an ordinary topic into a mirror, which a reverse requires. */
   readonly takesReverses: boolean
+  /** Its mirrors keep only the committed records, in batches of their own, as in client mode. */
+  readonly rebatches?: boolean
+  /** Why it takes no reverses now, with the remedy. */
+  readonly reverseBlocker?: string | undefined
+  /** Why it cannot stop the producers of a topic that is reversed. */
+  readonly fenceWeakness?: string | undefined
 }
 
 export interface LinkStatus {
@@ -88,6 +94,8 @@ export interface StopPointStatus {
    * The topic was the source in a reverse and remained it. The peer's mirror may hold fewer of its records, or none.
    */
   readonly ofSource: boolean
+  /** The first offset of the transactions that the stop has aborted. The source may have committed them. */
+  readonly abortedFrom?: number | undefined
 }
 
 /** The progress of a reverse. Both sides publish one. */

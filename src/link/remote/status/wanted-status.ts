@@ -3,11 +3,10 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskName } from '../../api/task-rows.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, StateRecord } from '../../ports/index.ts'
-import { type Abilities, canTakeOver } from '../../state/abilities.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
-import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { stateKeyText } from '../../state/records/state-key.ts'
 import type { KnownChains } from './known-chains.ts'
@@ -31,6 +30,7 @@ import type { LinkStatus, PublishedConfig } from './status-records.ts'
 /** The topic configs that a link may copy. Readers take all others from DescribeConfigs. */
 const publishedConfigs = [
   'cleanup.policy',
+  'compression.type',
   'delete.retention.ms',
   'max.compaction.lag.ms',
   'max.message.bytes',
@@ -45,7 +45,7 @@ const publishedConfigs = [
 
 export interface WantedStatusParts {
   readonly desired: DesiredState
-  readonly destination: Pick<Destination, 'clusterId' | 'fence'> & Abilities
+  readonly destination: Pick<Destination, 'clusterId' | 'fence' | 'appender' | 'reverseLimits'>
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
   readonly chains: KnownChains
   runtime(linkId: Uuid): { task(name: TaskName): WhatTask | undefined } | undefined
@@ -125,11 +125,16 @@ export class WantedStatus {
     }
     this.#ofMirrors = ofMirrors
     if (recheck) chains.keep(desired.mirrors())
-    const { clusterId } = destination
-    return wanted.set(
-      stateKeyText(clusterStatusKey),
-      clusterStatusRecord({ clusterId, takesReverses: canTakeOver(destination) }),
-    )
+    const hasPeer = desired.links().some(({ mode }) => mode === 'BIDIRECTIONAL')
+    const { blocker, weakness } = (hasPeer ? destination.reverseLimits?.() : undefined) ?? {}
+    const cluster = {
+      clusterId: destination.clusterId,
+      takesReverses: blocker === undefined,
+      rebatches: destination.appender.comparison === 'record',
+      reverseBlocker: blocker,
+      fenceWeakness: weakness,
+    }
+    return wanted.set(stateKeyText(clusterStatusKey), clusterStatusRecord(cluster))
   }
 
   /** The mirror's own record and those of its stop points. */
@@ -158,11 +163,12 @@ export class WantedStatus {
       records.set(key, reversalStatusRecord({ ...of, stateEpoch, ...progress, ...more }))
     }
     const { sourceClusterId, sourceTopicId, stopPoints } = record
-    for (const { partition, stopOffset, lastSourceEpoch, timeMs, ofSource } of stopPoints) {
+    for (const stop of stopPoints) {
+      const { partition, stopOffset, lastSourceEpoch, timeMs, ofSource } = stop
       const sourceEpochs = this.#parts.desired.epochRanges(topicId, partition, sourceClusterId)
       const point = { ...of, partition, sourceClusterId, sourceTopicId, stopOffset, lastSourceEpoch, timeMs, ofSource }
       const key = stateKeyText(stopPointStatusKey(linkId, mirrorTopic, partition))
-      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs }))
+      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs, abortedFrom: abortedFrom(stop) }))
     }
     return records
   }
@@ -175,6 +181,13 @@ export class WantedStatus {
     }
     return configs
   }
+}
+
+/** 0 if the stop point does not list all of them. */
+function abortedFrom({ openTransactions, splitWriters = [] }: StopPointRecord): number | undefined {
+  if (openTransactions === 0) return undefined
+  const offsets = splitWriters.map(({ abortedOffset }) => abortedOffset).filter(offset => offset >= 0)
+  return offsets.length < openTransactions ? 0 : Math.min(...offsets)
 }
 
 const areEqual = (a: readonly PublishedConfig[], b: readonly PublishedConfig[]): boolean =>

@@ -147,7 +147,7 @@ export function nameIsFree(topic: string, owner: NameOwner | undefined): Conditi
   if (owner.kind === 'topic') return { ...refused(name, 'TOPIC_EXISTS', refusal), hint }
   const detail =
     owner.kind === 'creation'
-      ? `A mirror named '${topic}' is being created.`
+      ? `A mirror named '${topic}' is being created.${owner.throttled ? ` The creation waits, because ${owner.throttled}.` : ''}`
       : `${refusal.message} It is ${owner.state === 'STOPPED' ? 'a stopped mirror' : 'a mirror'} of ` +
         `link '${owner.link}'.`
   // A stopped mirror of another link is an ordinary topic and can be restored. An active or pending one cannot.
@@ -174,7 +174,7 @@ function sourceIsReachable({ health }: LinkFacts): Condition {
     : unmet(name, reason, { detail, hint })
 }
 
-function filterConditions({ sourceTopic, link }: TopicFacts): Condition[] {
+export function filterConditions({ sourceTopic, link }: Pick<TopicFacts, 'sourceTopic' | 'link'>): Condition[] {
   const { autoCreate, filters, name } = link
   const { include, exclude } = decidingFilters(filters, sourceTopic)
   const key = 'auto.create.mirror.topics'

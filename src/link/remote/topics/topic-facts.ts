@@ -36,7 +36,8 @@ export interface LinkFacts {
 /** What already uses the mirror's name on this cluster. */
 export type NameOwner =
   | { readonly kind: 'topic' }
-  | { readonly kind: 'creation' }
+  /** `throttled` is a clause about the quota for which the creation waits. */
+  | { readonly kind: 'creation'; readonly throttled: string | undefined }
   | { readonly kind: 'mirror'; readonly link: string; readonly state: string }
 
 export interface TopicFacts {
@@ -59,6 +60,8 @@ export interface TopicFacts {
 export interface TopicsHere {
   readonly desired: DesiredState
   readonly destination: Pick<Destination, 'topic'>
+  /** Needed only for explanations. */
+  readonly throttledCreations?: { reasonOf(mirrorTopic: string): string | undefined }
 }
 
 /** What facts are gathered from. */
@@ -118,8 +121,11 @@ export function ownMirror(
   return record && destination.topic(mirrorTopic)?.topicId === record.topicId ? record : undefined
 }
 
-export function nameOwner({ desired, destination }: TopicsHere, mirrorTopic: string): NameOwner | undefined {
-  if (desired.creationOf(mirrorTopic)) return { kind: 'creation' }
+export function nameOwner(
+  { desired, destination, throttledCreations }: TopicsHere,
+  mirrorTopic: string,
+): NameOwner | undefined {
+  if (desired.creationOf(mirrorTopic)) return { kind: 'creation', throttled: throttledCreations?.reasonOf(mirrorTopic) }
   const topic = destination.topic(mirrorTopic)
   if (!topic) return undefined
   const records = [...desired.mirrorsOfTopic(topic.topicId)]

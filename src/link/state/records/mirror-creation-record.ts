@@ -4,9 +4,9 @@
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { int32, string, uuid } from '../../../protocol/schema/field.ts'
+import { bool, int32, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
-import { long, longs, stringMap } from './stored-fields.ts'
+import { long, longs, optional, stringMap } from './stored-fields.ts'
 
 export interface MirrorCreationRecord {
   readonly linkId: Uuid
@@ -20,6 +20,10 @@ export interface MirrorCreationRecord {
   readonly configs: ReadonlyMap<string, string>
   /** Index = partition; as many as the source has partitions. */
   readonly startOffsets: readonly number[]
+  /** The fenced topic of this name that is deleted first, unless its logs no longer end at these offsets. */
+  readonly replaces?: { readonly topicId: Uuid; readonly endOffsets: readonly number[] }
+  /** True if auto-create has selected the topic. Releases up to 0.4.0 do not record that. */
+  readonly isAutomatic: boolean
 }
 
 /** Newest version that is written and understood. */
@@ -37,6 +41,8 @@ const table = message({
     replicationFactor: int32(),
     configs: stringMap(),
     startOffsets: longs(),
+    replaces: optional(struct({ topicId: uuid(), endOffsets: longs() }), { tag: 0 }),
+    isAutomatic: bool({ tag: 1 }),
   },
 })
 
@@ -45,5 +51,6 @@ export const encodeMirrorCreation = (record: MirrorCreationRecord): Buffer =>
 
 /** Throws DecodeError. */
 export function decodeMirrorCreation(body: Buffer, key: { linkId: Uuid; mirrorTopic: string }): MirrorCreationRecord {
-  return { ...key, ...table.decode(body, mirrorCreationVersion) }
+  const { replaces, ...value } = table.decode(body, mirrorCreationVersion)
+  return { ...key, ...value, ...(replaces && { replaces }) }
 }

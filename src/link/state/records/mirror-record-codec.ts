@@ -115,6 +115,7 @@ const table = message({
     convertedMs: list(int64, { tag: 4 }),
     recovery: optional(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
     failoverReport: optional(failoverReportFields, { tag: 6 }),
+    rebatchedEnds: list(float64, { tag: 7 }),
   },
 })
 
@@ -141,7 +142,17 @@ export function decodeMirrorRecord(
     body,
     version,
   )
-  const { fence, operatorAcls, promoteHold, retryWindow, convertedMs, reversal, failoverReport, ...value } = others
+  const {
+    fence,
+    operatorAcls,
+    promoteHold,
+    retryWindow,
+    convertedMs,
+    reversal,
+    failoverReport,
+    rebatchedEnds,
+    ...value
+  } = others
   const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
   const stopping = {
     sinceMs: stoppingSinceMs,
@@ -173,6 +184,7 @@ export function decodeMirrorRecord(
     ...(promoteHold && { promoteHold }),
     ...(retryWindow && { retryWindow }),
     ...(failoverReport && { failoverReport }),
+    ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }
 }

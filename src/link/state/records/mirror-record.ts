@@ -213,6 +213,11 @@ export interface MirrorRecord {
   readonly retryWindow?: { readonly plan: string; readonly sinceMs: number }
   /** When a reverse or a restore last made the writable topic a mirror. Absent if that was before release 0.4.0. */
   readonly convertedMs?: number
+  /**
+   * Below these offsets, the source may be a client-mode copy of this topic, with other batches and without aborted
+   * records; index = partition.
+   */
+  readonly rebatchedEnds?: readonly number[]
   readonly failoverReport?: FailoverReportRecord
   readonly history: readonly StateChange[]
 }

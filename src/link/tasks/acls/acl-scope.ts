@@ -17,6 +17,17 @@ const LINK_OPERATIONS: Operations = {
 
 const FORWARDING_OPERATIONS: Operations = { TOPIC: ['WRITE'], CLUSTER: ['IDEMPOTENT_WRITE'] }
 
+/** What nodes in client mode use at their own cluster. */
+const NODE_OPERATIONS: Operations = {
+  TOPIC: ['CREATE', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'],
+  GROUP: ['READ', 'DELETE', 'ALTER_CONFIGS'],
+  TRANSACTIONAL_ID: ['WRITE'],
+}
+
+/** Only nodes in client mode need this grant. The peer of a bidirectional link can share their principal. */
+const isOfNodes = (acl: AclBinding): boolean =>
+  aclResourceTypes[acl.resourceType] === 'TRANSACTIONAL_ID' && acl.resourceName === '__lockstep' && !isDeny(acl)
+
 /** The link's own principals, which the destination does not need. One with other ACLs may serve an application too. */
 export function linkOnlyPrincipals(
   users: readonly string[],
@@ -25,9 +36,12 @@ export function linkOnlyPrincipals(
 ): Set<string> {
   const principals = new Set(users.map(user => `User:${user}`))
   const tables = forwards ? [LINK_OPERATIONS, FORWARDING_OPERATIONS] : [LINK_OPERATIONS]
-  for (const { principal, resourceType, operation } of acls)
-    if (!tables.some(used => used[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? '')))
+  const ofNodes = new Set(acls.filter(isOfNodes).map(({ principal }) => principal))
+  for (const { principal, resourceType, operation } of acls) {
+    const all = ofNodes.has(principal) ? [...tables, NODE_OPERATIONS] : tables
+    if (!all.some(used => used[aclResourceTypes[resourceType] ?? '']?.includes(aclOperations[operation] ?? '')))
       principals.delete(principal)
+  }
   return principals
 }
 

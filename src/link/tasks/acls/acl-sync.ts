@@ -7,6 +7,7 @@ import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
+import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import { lateBlocksOf } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
@@ -19,7 +20,6 @@ import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
 import { type WithheldChange, type WithheldChanges, withheldCreations, withheldDeletions } from './withheld-changes.ts'
-import { withoutWriteBlocks } from './write-block-acls.ts'
 
 export interface AclSyncParts
   extends Pick<
@@ -30,7 +30,9 @@ export interface AclSyncParts
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
   readonly configs: LinkConfigs
-  readonly fenceAtSource: FenceOf
+  /** Called with the source's ACLs. */
+  readonly fencesAtSource: (acls: readonly AclBinding[]) => Promise<FenceOf>
+  readonly mayBeUnpublishedFence: (acl: AclBinding) => boolean
   /** Kept from round to round. */
   readonly refusals: AclRefusals
   readonly withheldChanges: WithheldChanges
@@ -45,13 +47,16 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
+  const fenceAtSource = await parts.fencesAtSource(there.acls)
   const isInScope = await scopeOf(parts, there.acls)
   const here = await destinationAcls(parts, there.acls.filter(isInScope))
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const cutover = parts.desired.link(parts.linkId)?.cutover
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
-  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), parts.fenceAtSource).filter(isInScope)
+  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource).filter(
+    acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl),
+  )
   return await reconcile(parts, {
     atSource,
     present: new Set(here.acls.map(aclText)),

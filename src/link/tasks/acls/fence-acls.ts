@@ -10,10 +10,10 @@ import {
   type FenceAcl,
   fenceAllowOf,
 } from '../../ports/index.ts'
+import { allowEveryone, denyWrites, isWriteBlock } from '../../ports/write-block-acls.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import { admitsWriters, isFenced, isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { allowEveryone, denyWrites, isWriteBlock } from './write-block-acls.ts'
 
 const TOPIC = 2
 const LITERAL = 3
@@ -23,6 +23,10 @@ const DENY = 2
 
 /** The principals that the write fence of a topic denies by name. Undefined if the topic is not a mirror. */
 export type FenceOf = (topic: string) => readonly string[] | undefined
+
+/** How `FenceOf` names this ACL, if it belongs to a fence. */
+export const fenceEntryOf = ({ permissionType, principal }: AclBinding): string =>
+  permissionType === DENY ? principal : fenceAllowOf(principal)
 
 export const withoutFenceAcls = (acls: readonly AclBinding[], fenceOf: FenceOf): readonly AclBinding[] =>
   acls.filter(acl => !isOfFence(acl, fenceOf))

@@ -2,6 +2,7 @@
  * ConsumerOffsetSync and ShareGroupOffsetSync: one round reads the groups at the source and commits their offsets here.
  */
 
+import { CANARY_PREFIX } from '../../../core/canary-names.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
@@ -106,7 +107,8 @@ async function syncConfigs(
   topics: SyncedTopics,
 ): Promise<TaskError[]> {
   const { states, stable, filtersNow } = parts
-  if (topics.topicType !== 'LOCAL_MIRROR') return []
+  // Kafka keeps the configs of a deleted group, so a drill's canary would leave them behind.
+  if (topics.topicType !== 'LOCAL_MIRROR' || parts.groupPrefix.startsWith(CANARY_PREFIX)) return []
   const names = new Map(topics.topics.map(({ remoteTopic, topic }) => [remoteTopic, topic]))
   const readsMirror = (sourceGroup: string): boolean =>
     offsets
@@ -160,8 +162,8 @@ export interface GroupComparison {
   /** Why some groups could not be read at the source. They are in no list. */
   readonly problem: string | undefined
   readonly unstable?: readonly UnstableError[]
-  /** The source cannot report pending transactional commits, and a group reads these mirrors. */
-  readonly isUnverified?: boolean
+  /** Why a pending transactional commit may have been missed. */
+  readonly unverified?: string | undefined
 }
 
 /** Compares both clusters for a dry run, by mirror topic. It reads every group once and writes nothing. */
@@ -180,7 +182,7 @@ export async function groupsBehind(
     .map(({ sourceGroup }) => sourceGroup)
     .filter(group => isSelectedFor(filters, group, 'LOCAL_MIRROR'))
   const topics = localMirrors(parts, mirrors)
-  const { groups, errors, unstable, isUnverified } = await groupsToSync(parts, topics, { sequence: 0, knownGroups })
+  const { groups, errors, unstable, unverified } = await groupsToSync(parts, topics, { sequence: 0, knownGroups })
   const records = new Map<string, readonly WrittenOffset[]>()
   await inWaves(groups, async group => void records.set(group.group, await compareGroup(parts, group, byTopic)))
   // No sync runs for a kind that this cluster lacks, so no sync waits for it.
@@ -190,7 +192,7 @@ export async function groupsBehind(
     records,
     problem,
     unstable: unstableErrors(parts, topics, unstable),
-    isUnverified: isUnverified === true && groups.length > 0,
+    unverified,
   }
 }
 

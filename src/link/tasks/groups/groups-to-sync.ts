@@ -32,7 +32,7 @@ export interface GroupsToSyncParts {
   readonly signal: AbortSignal
 }
 
-interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'isUnverified'>> {
+interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'unverified'>> {
   readonly groups: readonly GroupToSync[]
   readonly errors: TaskError[]
   /** True if the source has no groups of this kind, or does not report their offsets. */
@@ -97,7 +97,7 @@ export async function groupsToSync(
       ...failed.values(),
     ],
     isMissing: false,
-    ...(stable && { unstable: stable.unstable, isUnverified: stable.isUnverified }),
+    ...(stable && { unstable: stable.unstable, unverified: stable.unverified }),
     problemOf: ({ sourceGroup, topic }) =>
       confirmed.names.has(topic)
         ? (

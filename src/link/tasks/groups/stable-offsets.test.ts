@@ -1,5 +1,5 @@
 /** The size of the request for pending transactional commits. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import type { GroupPartitions, SourceCluster } from '../../ports/index.ts'
@@ -28,4 +28,6 @@ test('thousands of groups without a commit do not each name every partition', as
     [1, ...Array(10).fill(2)],
   )
   deepEqual(found.offsets, offsets)
+  match(found.unverified ?? '', /exceeds 50,000\. For billing, console-10, .* is therefore unknown/)
+  equal((await readStableOffsets(parts, groupIds.slice(0, 10), { topics })).unverified, undefined)
 })

@@ -5,6 +5,7 @@
  */
 import { type Clock, sleep } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import type { GroupOffset, GroupPartitions, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { placeText } from './plan-group.ts'
@@ -31,8 +32,8 @@ export interface UnstableCommit {
 
 export interface StableOffsets extends SourceGroupOffsets {
   readonly unstable: readonly UnstableCommit[]
-  /** The source is older than Kafka 2.5, and cannot report pending commits. */
-  readonly isUnverified: boolean
+  /** Why a pending commit may have been missed, with the remedy. */
+  readonly unverified: string | undefined
 }
 
 interface Parts {
@@ -68,7 +69,10 @@ export async function readStableOffsets(
     if (timeoutMs === undefined) await reading
     else await withDeadline(clock, timeoutMs, () => reading).catch(error => reader.fail(error))
     signal.throwIfAborted()
-    return reader.resultOver(found)
+    const result = reader.resultOver(found)
+    const named = new Set(wanted.flatMap(group => (group.topics.length === all.length ? group.groupId : [])))
+    const partly = groupIds.filter(groupId => all.length > 0 && !named.has(groupId))
+    return { ...result, unverified: result.unverified ?? (partly.length > 0 ? tooManyPairs(partly) : undefined) }
   } finally {
     ended.abort()
   }
@@ -142,12 +146,21 @@ class StableReader {
       const reason = `its pending transactional commits at the source are unknown (${failure})`
       for (const { topic } of topicsRead(topics, committed)) unstable.push({ sourceGroup, sourceTopic: topic, reason })
     }
-    return { offsets, failures: plain.failures, unstable, isUnverified: this.#isUnverified }
+    return { offsets, failures: plain.failures, unstable, unverified: this.#isUnverified ? OLD_SOURCE : undefined }
   }
 }
 
 const pendingReason = (topic: string, partition: number): string =>
   `its last commit in ${topic}-${partition} belongs to a transaction that has not ended at the source`
+
+const STOP_EARLIER =
+  'Stop exactly-once applications a few seconds before the final offset sync, or they may repeat their last transaction.'
+
+const OLD_SOURCE = `A source before Kafka 2.5 does not report pending transactional commits. ${STOP_EARLIER}`
+
+const tooManyPairs = (groupIds: readonly string[]): string =>
+  `The number of groups times the number of partitions exceeds ${PAIRS_MAX.toLocaleString('en-US')}. For ${listed(groupIds)}, a ` +
+  `pending transactional commit in a topic without an earlier commit is therefore unknown. ${STOP_EARLIER}`
 
 export const UNSTABLE_REMEDY =
   'Stop the application and wait for its transaction.timeout.ms, abort a hanging transaction in __consumer_offsets ' +

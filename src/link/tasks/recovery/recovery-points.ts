@@ -34,6 +34,8 @@ interface Round extends RecoveryRound {
   readonly ends: Map<Uuid, { readonly offsets: readonly PartitionEnd[]; readonly skippedMs: number | undefined }>
   /** The members that a failover's round did not read. They lack it, but do not hold the recovery point back. */
   readonly omitted: ReadonlySet<Uuid>
+  /** The link's mirrors when the round began, which tells apart two of the same millisecond. It is not stored. */
+  readonly known?: ReadonlySet<Uuid>
   /** The ends of the progress topics, which were read first. */
   readonly progress: Offsets
   /** False until the logs were compared with the round once. It names no lagging topic before that. */
@@ -119,6 +121,15 @@ export class RecoveryPoints {
     return recentPointOf(rounds, [...mirrors, ...this.#unmirrored.membersOf(rounds)], oldestMs)
   }
 
+  /**
+   * True if the round of `pointMs` says nothing about this mirror. The round's own time cannot decide that: a mirror is
+   * dated before its record is durable, and perhaps by a coordinator whose clock is behind.
+   */
+  isNewer(record: MirrorRecord, pointMs: number): boolean {
+    const { known, newestMirrorMs = pointMs } = this.#current.rounds.find(({ timeMs }) => timeMs === pointMs) ?? {}
+    return mirroredSinceMs(record) > newestMirrorMs || known?.has(record.topicId) === false
+  }
+
   #roundsOf(mirrors: readonly MirrorRecord[]): Round[] {
     return this.#current.rounds.filter(
       ({ isChecked, omitted }) => isChecked && !mirrors.some(({ topicId }) => omitted.has(topicId)),
@@ -158,9 +169,19 @@ export class RecoveryPoints {
     const term = this.#current
     term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs + 1)
     const lagging = new Set(this.members().map(({ topicId }) => topicId))
+    const all = this.#parts.desired.mirrorsOf(this.#linkId)
     const omitted = new Set(lagging)
     for (const { topicId } of mirrors) omitted.delete(topicId)
-    const round: Round = { timeMs: term.lastMs, lagging, omitted, ends: new Map(), progress, isChecked: false }
+    const round: Round = {
+      timeMs: term.lastMs,
+      lagging,
+      known: new Set(all.map(({ topicId }) => topicId)),
+      newestMirrorMs: all.reduce((max, record) => Math.max(max, mirroredSinceMs(record)), 0),
+      omitted,
+      ends: new Map(),
+      progress,
+      isChecked: false,
+    }
     term.rounds = roundsToKeep([...term.rounds, round])
     const listing = this.#listUnmirrored(term, round, { source, signal, ...(onNewTopic && { onNewTopic }) })
     const errors = await readSourceEnds(mirrors, {
@@ -314,10 +335,10 @@ export class RecoveryPoints {
     const { rounds = [], progress = [], refusedMs } = desired.recovery(this.#linkId) ?? {}
     const loaded: Term = {
       term: journal.term,
-      rounds: rounds.map(({ timeMs, lagging }) => {
+      rounds: rounds.map(round => {
         return {
-          timeMs,
-          lagging: new Set(lagging),
+          ...round,
+          lagging: new Set(round.lagging),
           omitted: new Set(),
           ends: new Map(),
           progress: new Map(),
@@ -335,6 +356,8 @@ export class RecoveryPoints {
     return loaded
   }
 }
+
+const mirroredSinceMs = ({ convertedMs, createdTimeMs }: MirrorRecord): number => convertedMs ?? createdTimeMs
 
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
   state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)

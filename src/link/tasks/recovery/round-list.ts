@@ -40,10 +40,6 @@ export function recentPointOf(
 
 export const pointText = (pointMs: number): string => new Date(pointMs).toISOString().replace(/\.\d+Z$/, 'Z')
 
-/** A round says nothing about a topic that became a mirror after it. */
-export const isNewerThan = ({ convertedMs, createdTimeMs }: MirrorRecord, pointMs: number): boolean =>
-  (convertedMs ?? createdTimeMs) > pointMs
-
 /**
  * Drops the rounds before the newest one that every mirror holds. Beyond the limit, it thins the others so that their
  * spacing grows with their age. With even spacing, a mirror that is paused for days would leave no recent round for a

@@ -26,9 +26,8 @@ export async function closeSource(
   }
   // Also wait for the markers that were admitted until `closed` was recorded.
   await settled()
-  let { abortedTransactions } = reversal
-  for (const partition of logs.keys())
-    abortedTransactions += await takeoverOf(parts).appendAbortMarkers(record.topicId, partition)
+  const markers = await mapAll(logs, (_, partition) => takeoverOf(parts).appendAbortMarkers(record.topicId, partition))
+  const abortedTransactions = markers.reduce((sum, count) => sum + count, reversal.abortedTransactions)
   await mapAll(logs, log => log.flush())
   await parts.phase.barrier()
   const sealedOffsets = logs.map(log => log.state().logEndOffset)
@@ -47,12 +46,14 @@ async function transactionsToEnd(
   { reversal, logs }: { readonly reversal: ReversalRecord; readonly logs: readonly NodeLog[] },
 ): Promise<string | undefined> {
   const { clock, logger, reverseTransactionWaitMs } = parts
-  const open = logs.flatMap(log => log.openTransactions()).length
+  const pending = (await takeoverOf(parts).adoption?.pendingTransactions(record.topicId)) ?? []
+  const ofLogs = logs.flatMap(log => log.openTransactions()).map(({ producerId }) => producerId)
+  const open = [...ofLogs, ...pending].length
   // A coordinator may still repeat the marker of a transaction that has already ended in this log.
   if (open === 0) return undefined
   if (clock.nowMs() - reversal.sinceMs < reverseTransactionWaitMs)
     return `waiting for ${open} open transaction(s) to end`
-  const producerIds = new Set(logs.flatMap(log => log.openTransactions()).map(({ producerId }) => producerId))
+  const producerIds = new Set([...ofLogs, ...pending])
   const { aborted, ending } = await takeoverOf(parts).abortTransactions(record.mirrorTopic, producerIds)
   if (aborted > 0) {
     const { mirrorTopic: topic } = record

@@ -34,7 +34,7 @@ export async function endsAt(
   if (logEndOffset === stopOffset) return true
   // Without a transfer no other leader has appended, and this node has not begun the leader epoch that a truncation
   // needs.
-  if (!takeoverOf(parts).transfer || logEndOffset < stopOffset) return false
+  if (!takeoverOf(parts).transfer || !parts.destination.appender.truncate || logEndOffset < stopOffset) return false
   const records = await countRecords(log, stopOffset)
   if (records > 0) return false
   parts.logger.warn('truncating transaction markers beyond the switchover offset', {

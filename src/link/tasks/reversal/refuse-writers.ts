@@ -24,6 +24,8 @@ export async function refuseWriters(
   const { topicId } = record
   if (!transfer || !record.reversal) return record
   let { writers } = record.reversal
+  // A late request of the topic's last release would remove the new fence, and leave both copies writable.
+  if (writers !== 'refused') await parts.undisturbed()
   const waitsFor = await transfer.stage(topicId)
   if (writers === 'admitted') {
     if (waitsFor !== undefined && !isHurried) {

@@ -14,7 +14,7 @@ import { keptFenceAcls } from '../acls/fence-acls.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { report, topicOf } from './reversal-parts.ts'
 
-type Parts = Pick<EngineParts, 'changes' | 'desired' | 'destination' | 'admin' | 'logger'>
+type Parts = Pick<EngineParts, 'changes' | 'desired' | 'destination' | 'admin' | 'logger' | 'undisturbed'>
 
 /**
  * The caller holds the mirror's queue. Resolves when the topic is writable. If it rejects, the reconciler continues.
@@ -56,7 +56,9 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
   const warnings: Warning[] = []
   try {
     if (writers === 'admitted') await takeoverOf(parts).transfer?.unstage({ topicId, plan })
-    else
+    else {
+      // A deposed coordinator's request to fence the topic would otherwise keep clients out for good.
+      await parts.undisturbed()
       warnings.push(
         ...(await admin().handOver.complete({
           topicId,
@@ -67,6 +69,7 @@ export async function finishGivingBack(parts: Parts, id: MirrorId): Promise<void
           keptAcls,
         })),
       )
+    }
   } catch (error) {
     await report(parts, topicOf(record), `rolling back: ${messageOf(error)}`)
     throw error

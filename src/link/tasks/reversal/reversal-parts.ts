@@ -25,6 +25,7 @@ export type ReversalNeeds = Pick<
   | 'reverseTransactionWaitMs'
   | 'clock'
   | 'logger'
+  | 'undisturbed'
 >
 
 export interface ReversalParts extends ReversalNeeds, Pick<SettledParts, 'runtime'> {

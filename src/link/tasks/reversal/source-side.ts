@@ -162,6 +162,9 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   const points = contents
     .stopPoints(sourceTopicId)
     .filter(point => point.linkId === linkId && point.sourceTopicId === topicId)
+  const { adoption } = takeoverOf(parts)
+  const pending = (await adoption?.pendingTransactions(topicId))?.size ?? 0
+  if (pending > 0) return await report(parts, id, `waiting for ${pending} open transaction(s) to end`)
   const logs = await openLogs(parts, record)
   const missing: number[] = []
   for (const [partition, log] of logs.entries()) {
@@ -176,7 +179,9 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
       id,
       `the remote cluster took over with records missing from partition(s) ${missing}: run truncate-and-restore`,
     )
+  const endOffsets = logs.map(log => log.state().logEndOffset)
   await parts.phase.barrier()
+  await adoption?.adopt({ topicId, endOffsets, sinceMs: reversal.sinceMs })
   // A transfer has ended with the takeover, in refuseWriters.
   if (!takeoverOf(parts).transfer) await takeoverOf(parts).takeOver(topicId)
   await beginEpochs(parts, record, logs)
@@ -185,10 +190,11 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   const reason =
     `reversed; both topics were read-only for ${durationText(windowMs)}; ` +
     `${abortedTransactions} transaction(s) were aborted${groups}`
+  const isRebatched = contents.cluster?.rebatches && parts.destination.appender.comparison === 'batch'
   await changes.transition(id, { event: 'caughtUp', reason, paused }, next => {
     if (next.reversal?.givenUp !== undefined)
       throw new Error(`the reverse is being cancelled: ${next.reversal.givenUp}`)
-    return { ...next, stopPoints: [] }
+    return { ...next, stopPoints: [], ...(isRebatched && { rebatchedEnds: endOffsets }) }
   })
 }
 

@@ -66,10 +66,27 @@ export async function selectedTopics(parts: AutoCreateParts, mirrored: ReadonlyS
   const listed = await source.describeTopics('all', signal)
   const others = listed.filter(({ name, partitions }) => partitions.length > 0 && !mirrored.has(name))
   if (others.length === 0) return []
-  const { wanted, errors } = chosen(parts, others, await parts.readStatus())
-  const created = others.filter(({ name }) => ownMirror(parts, link.linkId, `${link.prefix}${name}`))
-  return [...[...wanted, ...created].map(({ name }) => name), ...errors.flatMap(({ topic }) => topic ?? [])]
+  const origins = parts.originsOf(await parts.readStatus())
+  const isSelected = (topic: SourceTopic): boolean => {
+    if (ownMirror(parts, link.linkId, `${link.prefix}${topic.name}`)) return true
+    const facts = topicFacts(parts, link, { name: topic.name, atSource: { kind: 'found', topic }, origins })
+    return !autoCreateConditions(facts).some(({ reason }) => exclusions.has(reason))
+  }
+  return others.filter(isSelected).map(({ name }) => name)
 }
+
+/**
+ * The reasons for which a topic is not meant to be mirrored. Any other blocker, such as a creation in flight, leaves the
+ * topic selected. A recovery point would otherwise pass output that this cluster lacks.
+ */
+const exclusions: ReadonlySet<string> = new Set([
+  'NEVER_MIRRORED',
+  'LOOP',
+  'SOURCE_IS_MIRROR',
+  'NOT_INCLUDED',
+  'EXCLUDED',
+  'LEFT_OUT',
+])
 
 const misconfigured: TaskError = {
   code: 'MISCONFIGURATION_ERROR',

@@ -92,7 +92,7 @@ export class RecordComparison {
       [mirror],
       groups.filter(({ isSynced }) => isSynced),
     )
-    return skip && `group ${skip.subject}: ${skip.message.slice(0, -1)}`
+    return skip && `group ${skip.subject}: ${skip.message.replace(/\.$/, '')}`
   }
 
   /** The periodic round. */

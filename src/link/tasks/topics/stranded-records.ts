@@ -24,6 +24,8 @@ const PERIOD_MS_PER_TOPIC = 50
 
 type Parts = Pick<EngineParts, 'desired' | 'destination' | 'clock' | 'logger'>
 
+type Found = Pick<StrandedView, 'partitions' | 'bothStopped'>
+
 interface SourceEnds {
   readonly topic: SourceTopic
   readonly ends: ReadonlyMap<number, number>
@@ -68,31 +70,28 @@ export class StrandedRecords {
     const contents = view.kind === 'read' ? view.contents : undefined
     for (const mirror of mirrors) {
       const there = found.get(mirror.sourceTopic)
-      if (there) this.#record(mirror, there === 'deleted' ? [] : this.#stranded(mirror, there, contents))
+      if (there)
+        this.#record(mirror, there === 'deleted' ? { partitions: [] } : this.#stranded(mirror, there, contents))
     }
     return errors
   }
 
-  #stranded(
-    mirror: MirrorRecord,
-    { topic, ends }: SourceEnds,
-    contents: StatusContents | undefined,
-  ): StrandedView['partitions'] {
+  #stranded(mirror: MirrorRecord, { topic, ends }: SourceEnds, contents: StatusContents | undefined): Found {
     const { clusterId } = this.#parts.destination
     const reversed = (contents?.mirrorsNamed(topic.name) ?? []).filter(
       ({ topicId, chain }) => isSameTopicId(topicId, topic.topicId) && chain.some(hop => hop.clusterId === clusterId),
     )
-    if (reversed.some(isMirroring)) return []
+    if (reversed.some(isMirroring)) return { partitions: [] }
     // Both clusters have what either one mirrored from the other. A recreated source topic shares nothing.
     const isSameTopic = isSameTopicId(topic.topicId, mirror.sourceTopicId)
-    const stopPoints = [
-      ...(isSameTopic ? mirror.stopPoints : []),
-      ...reversed.flatMap(({ topicId }) => contents?.stopPoints(topicId) ?? []).filter(({ ofSource }) => !ofSource),
-    ]
+    const ofPeer = reversed
+      .flatMap(({ topicId }) => contents?.stopPoints(topicId) ?? [])
+      .filter(({ ofSource }) => !ofSource)
+    const stopPoints = [...(isSameTopic ? mirror.stopPoints : []), ...ofPeer]
     const shared = new Map<number, number>()
     for (const { partition, stopOffset } of stopPoints)
       shared.set(partition, Math.max(stopOffset, shared.get(partition) ?? 0))
-    return [...ends]
+    const partitions = [...ends]
       .map(([partition, endOffset]) => {
         // A partition that was reassigned to a Kafka broker while mirroring has no stop point to compare with.
         const wasMirrored = isSameTopic && partition < mirror.startOffsets.length
@@ -100,15 +99,16 @@ export class StrandedRecords {
       })
       .filter(({ startOffset, endOffset }) => endOffset > startOffset)
       .sort((a, b) => a.partition - b.partition)
+    return { partitions, ...(ofPeer.length > 0 && { bothStopped: true as const }) }
   }
 
-  #record(mirror: MirrorRecord, partitions: StrandedView['partitions']): void {
+  #record(mirror: MirrorRecord, found: Found): void {
     const { desired, clock, logger } = this.#parts
-    const records = partitions.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0)
+    const records = found.partitions.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0)
     if (records > 0 && !this.of(mirror)?.records)
       logger.warn('records are stranded at the source of a stopped mirror', { topic: mirror.mirrorTopic, records })
     const mayBeRetried = forwardsProduce(desired.link(this.#linkId)?.configs)
-    this.#found.set(stopKey(mirror), { records, partitions, checkedTimeMs: clock.nowMs(), mayBeRetried })
+    this.#found.set(stopKey(mirror), { records, ...found, checkedTimeMs: clock.nowMs(), mayBeRetried })
   }
 }
 

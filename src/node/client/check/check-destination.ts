@@ -38,8 +38,12 @@ const MIRROR_TOPIC = ['CREATE', 'READ', 'WRITE', 'ALTER_CONFIGS', 'DELETE', 'ALT
 /** Stands for the topics and groups that a link will name. */
 const ANY_NAME = probeName('')
 
-/** Never rejects: a failure is a finding. */
-export async function checkDestination(settings: NodeSettings, mode: ClientModeSettings): Promise<Finding[]> {
+/** Never rejects: a failure is a finding. `isReadOnly` leaves out the scratch mirror. */
+export async function checkDestination(
+  settings: NodeSettings,
+  mode: ClientModeSettings,
+  { isReadOnly = false } = {},
+): Promise<Finding[]> {
   const report: Finding[] = []
   const environment = { clock: systemClock, random: systemRandom, logger: silentLogger }
   let client: KafkaClient | undefined
@@ -60,7 +64,7 @@ export async function checkDestination(settings: NodeSettings, mode: ClientModeS
     if (messagesOf(report, 'FAILED').length === 0)
       await checkSecretKey({ ...environment, client }, { ...settings, client: mode }, report)
     await checkAuthorizer(client, report)
-    await tryMirroring({ ...environment, client }, mode, report)
+    if (!isReadOnly) await tryMirroring({ ...environment, client }, mode, report)
   } catch (error) {
     if (error instanceof SettingsError) return [...report, ...findingsOf('FAILED', CONFIGURATION, error.problems)]
     report.push(finding('FAILED', 'destination', destinationFailure(error)))

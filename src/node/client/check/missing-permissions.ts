@@ -2,7 +2,8 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { createTopics } from '../../../client/topic-requests.ts'
 import { endTransaction, over } from '../../../client/transaction-requests.ts'
-import { sendToAny, sendToController } from '../../../destination/client/cache/admin-requests.ts'
+import { sendToAny } from '../../../destination/client/cache/admin-requests.ts'
+import { changeTopics } from '../../../destination/client/cache/controller-requests.ts'
 import { deniedOperations } from '../../../destination/client/cache/topic-permissions.ts'
 import type { AclOperationName } from '../../../metadata/authorizer.ts'
 import { isRefusal, missingPermission, type NeededPermission } from '../../../metadata/missing-permission.ts'
@@ -30,9 +31,7 @@ export async function missingOnTopic(
 /** CREATE on the cluster also allows it, which the operations of a topic do not show. */
 async function mayCreate(client: KafkaClient, name: string): Promise<boolean> {
   const topics = [{ name, partitions: 1, replicationFactor: -1, configs: [] }]
-  const results = await sendToController(client, (to, signal) =>
-    createTopics(to, topics, { validateOnly: true, signal }),
-  )
+  const results = await changeTopics(client, (to, signal) => createTopics(to, topics, { validateOnly: true, signal }))
   return !results.some(({ errorCode }) => isRefusal(errorCode))
 }
 

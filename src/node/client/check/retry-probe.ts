@@ -5,6 +5,8 @@
 import { BrokerError, checked } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { initProducerId, type Producer } from '../../../client/transaction-requests.ts'
+import { clockRefusal } from '../../../client/wrong-clock.ts'
+import { WriteRefused } from '../../../destination/client/append/write-failures.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { ProduceApi, type ProduceResponse } from '../../../protocol/messages/00-produce.ts'
@@ -44,7 +46,10 @@ export async function probeRetries(client: KafkaClient, topic: string): Promise<
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData }
     const response = await send(client, ProduceApi, request, { brokerId: leader, versions: { min: 3, max: 9 } })
-    return response.responses[0]?.partitionResponses[0]
+    const result = response.responses[0]?.partitionResponses[0]
+    const wrongClock = clockRefusal(result, timestamp)
+    if (wrongClock !== undefined) throw new WriteRefused(wrongClock)
+    return result
   }
   const first = await retrying(clock, async () => checked('Produce', await produce(0)))
   const repeated = checked('Produce', await produce(0))

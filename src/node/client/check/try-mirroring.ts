@@ -3,13 +3,14 @@
 import { randomBytes } from 'node:crypto'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { deleteTopics } from '../../../client/topic-requests.ts'
+import { skewWarnings } from '../../../client/wrong-clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { type Finding, finding, findingsOf } from '../../../core/findings.ts'
 import { type Logger, silentLogger } from '../../../core/logger.ts'
 import { FILL_TRANSACTIONAL_ID_PREFIX } from '../../../destination/client/append/empty-transactions.ts'
 import type { FillPolicy } from '../../../destination/client/append/writer-ports.ts'
-import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
 import { readClusterFacts } from '../../../destination/client/cache/cluster-facts.ts'
+import { changeTopicsWithinQuota } from '../../../destination/client/cache/controller-requests.ts'
 import { type ClientDestination, openClientDestination } from '../../../destination/client/client-destination.ts'
 import { timestampLimits } from '../../../destination/client/fence/config-fence.ts'
 import { DELETE_THEM } from '../../../destination/client/fence/fence-rules.ts'
@@ -22,6 +23,7 @@ import { probeName } from '../../../metadata/probe-names.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { NodeSignatures } from '../../calls/node-signatures.ts'
 import type { ClientModeSettings } from '../client-mode-settings.ts'
+import { brokerClockSkew } from './broker-clock.ts'
 import { missingOnGroup, missingOnTopic, missingOnTransactionalId, permissionText } from './missing-permissions.ts'
 import { probeRetries } from './retry-probe.ts'
 import { ScratchMirror } from './scratch-mirror.ts'
@@ -106,6 +108,7 @@ async function tryMembers({ environment, mode, report, stem }: Trial): Promise<v
   }
   const { sessionTimeoutMs } = mode
   const signatures = new NodeSignatures([randomBytes(32)])
+  const sinceMs = environment.clock.nowMs()
   await step('a node could not start', async () => {
     const members = await openMembers({
       ...environment,
@@ -117,6 +120,11 @@ async function tryMembers({ environment, mode, report, stem }: Trial): Promise<v
     await members.start('').finally(() => members.close())
   })
   report.push(finding('INFO', 'trial', 'A node can join its group and write the link state.'))
+  const ofClock = await brokerClockSkew(client, environment.names.stateTopic, sinceMs).then(
+    skewMs => skewWarnings(skewMs, "the destination's"),
+    error => [`the node's clock could not be compared with the destination's: ${messageOf(error)}`],
+  )
+  report.push(...findingsOf('WARNING', 'clock', ofClock))
 }
 
 async function withMirror(
@@ -234,7 +242,7 @@ async function tryGaps(trial: Trial, mirror: ScratchMirror, mayWriteMarkers: boo
 async function deleteScratchTopics({ environment, report, stem }: Trial, names: readonly string[]): Promise<void> {
   const evidence = { reason: 'reserved_name', pattern: new RegExp(`^${stem}_`) } as const
   const deletion = async (): Promise<void> => {
-    const results = await sendToController(environment.client, (to, signal) =>
+    const results = await changeTopicsWithinQuota(environment.client, (to, signal) =>
       deleteTopics(to, names, evidence, { signal }),
     )
     const failed = results.find(

@@ -1,17 +1,17 @@
 /** The topics, configs and brokers of the destination for REST, through Kafka's admin requests. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Connection } from '../../../client/shared-requests.ts'
-import { alterTopicConfigs, createTopics, deleteTopics } from '../../../client/topic-requests.ts'
+import { alterTopicConfigs, createPartitions, createTopics, deleteTopics } from '../../../client/topic-requests.ts'
 import { sleep } from '../../../core/clock.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
+import { changeTopicsWithinQuota } from '../../../destination/client/cache/controller-requests.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
 import type { CreateTopicsResponse } from '../../../protocol/messages/19-create-topics.ts'
 import { DescribeConfigsApi } from '../../../protocol/messages/32-describe-configs.ts'
-import { CreatePartitionsApi } from '../../../protocol/messages/37-create-partitions.ts'
 import type { ClientWrite, WriteGate } from '../../../replica/write-gate.ts'
 import type {
   BrokerView,
@@ -110,15 +110,15 @@ export class ClientClusterAdmin implements ClusterAdmin {
   ): Promise<void> {
     await this.#checkGate(topic, { alterConfigs: changes.map(({ name }) => name) })
     const values = changes.map(({ name, operation, value }) => [name, operation === 'DELETE' ? null : value] as const)
-    await this.#change((to, signal) =>
+    const request = sendToController(this.#options.client, (to, signal) =>
       alterTopicConfigs(to, [{ name: topic, changes: values }], { validateOnly, signal }),
     )
+    succeeded((await forRest(request))[0])
   }
 
   async createPartitions(name: string, count: number): Promise<void> {
     await this.#checkGate(name, 'create-partitions')
-    const request = { topics: [{ name, count, assignments: null }], timeoutMs: this.#timeoutMs, validateOnly: false }
-    succeeded((await forRest(send(this.#options.client, CreatePartitionsApi, request))).results[0])
+    await this.#change((to, signal) => createPartitions(to, [{ name, count }], { timeoutMs: this.#timeoutMs, signal }))
     await this.#propagated(name, topic => (topic?.partitions.length ?? count) >= count)
   }
 
@@ -146,7 +146,7 @@ export class ClientClusterAdmin implements ClusterAdmin {
   async #change<Result extends ApiError>(
     request: (to: Connection, signal: AbortSignal) => Promise<readonly Result[]>,
   ): Promise<Result> {
-    return succeeded((await forRest(sendToController(this.#options.client, request)))[0])
+    return succeeded((await forRest(changeTopicsWithinQuota(this.#options.client, request)))[0])
   }
 
   async #checkGate(name: string, write: ClientWrite): Promise<void> {

@@ -55,6 +55,15 @@ export interface SwarmHistory {
   readonly ending: 'promote' | 'failover' | 'delete-mirror' | 'delete-source' | 'recreate-source'
 }
 
+const JOB_EVENTS = ['other-deleted', 'other-paused', 'other-transaction', 'local-commit', 'early-member'] as const
+
+export interface SwarmJob {
+  readonly link: SwarmLink
+  /** The events of another topic happen in `round`, and the others just before the failover. */
+  readonly event: (typeof JOB_EVENTS)[number] | 'new-output'
+  readonly round: number
+}
+
 export interface SitePlan {
   readonly mode: Mode
   readonly nodes: readonly Configs[]
@@ -67,6 +76,8 @@ export interface WavePlan {
   readonly site: SitePlan
   readonly links: readonly SwarmLink[]
   readonly histories: readonly SwarmHistory[]
+  /** One for each link that syncs offsets and takes recovery points. */
+  readonly jobs: readonly SwarmJob[]
   /** By round. */
   readonly faults: ReadonlyMap<number, Fault>
 }
@@ -107,7 +118,15 @@ export function drawWave(mode: Mode, seed: number, { historyCount, faultCount, b
       drawHistory(`${link.name}-${index}`, { site, link, faultRounds: [...faults.keys()] }, random),
     ),
   )
-  return { site, links, histories, faults }
+  const jobs = links
+    .filter(
+      ({ configs }) => 'consumer.offset.sync.enable' in configs && configs['consumer.offset.rewind.max.ms'] !== '0',
+    )
+    .map((link): SwarmJob => {
+      const event = createsMirrors(link) && random() < 0.7 ? 'new-output' : pick(JOB_EVENTS, random)
+      return { link, event, round: integerBelow(ROUND_COUNT, random) }
+    })
+  return { site, links, histories, jobs, faults }
 }
 
 const times = <T>(count: number, create: (index: number) => T): T[] =>

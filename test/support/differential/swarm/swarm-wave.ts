@@ -8,6 +8,7 @@ import type { LockstepNode } from '../../lockstep-process.ts'
 import { type MirrorData, MirrorLink } from '../../scenarios/mirror-link.ts'
 import { verifyMirrors } from '../../scenarios/verification.ts'
 import { audit, readEvents, readReplicas, viewsOf } from './audit.ts'
+import { JobRun } from './job-run.ts'
 import { MirrorRun } from './mirror-run.ts'
 import type { Finding } from './oracle.ts'
 import { createsMirrors, type Fault, ROUND_COUNT, type SwarmLink, type WavePlan } from './plan.ts'
@@ -25,6 +26,9 @@ const QUICK_SYNCS = { 'metadata.max.age.ms': '2000', 'topic.config.sync.ms': '30
 
 export class SwarmWave {
   readonly runs: readonly MirrorRun[]
+  readonly jobs: readonly JobRun[]
+  /** The rules that the failovers of the jobs have broken. */
+  readonly jobFindings: string[] = []
   readonly #plan: WavePlan
   readonly #site: Site
   readonly #node: LockstepNode
@@ -38,6 +42,7 @@ export class SwarmWave {
     this.#node = node
     this.#log = log
     this.runs = plan.histories.map(history => new MirrorRun(history, site, log))
+    this.jobs = plan.jobs.map(job => new JobRun(job, site, node))
   }
 
   async run(): Promise<void> {
@@ -64,6 +69,12 @@ export class SwarmWave {
     await this.#awaitMirrors(this.#existing, 'stop', ({ mirror_status }) => mirror_status === 'STOPPED')
     await this.#settle()
     await this.#each(this.#existing, run => readEvents(this.#site, run))
+    this.#log('failing the jobs over')
+    await mapBounded(this.jobs, PARALLEL, job =>
+      job.failOver(this.#hasFillerTombstones ? { accept_fillers: true } : {}).catch(error => {
+        this.jobFindings.push(`${job.plan.event} with ${JSON.stringify(job.plan.link.configs)}: ${error.stack}`)
+      }),
+    )
   }
 
   get #existing(): MirrorRun[] {
@@ -99,7 +110,7 @@ export class SwarmWave {
         MirrorLink.create(this.#node, name, { bootstrap: source.bootstrap, configs: { ...QUICK_SYNCS, ...configs } }),
       ),
     )
-    await this.#createMirrors(this.runs)
+    await Promise.all([this.#createMirrors(this.runs), mapBounded(this.jobs, PARALLEL, job => job.start())])
   }
 
   async #createMirrors(runs: readonly MirrorRun[]): Promise<void> {
@@ -121,6 +132,7 @@ export class SwarmWave {
     const ending = (kind: string) => last.filter(({ history }) => history.ending.includes(kind))
     await this.#doChores(runs, index)
     await this.#setPaused(runs, ({ history }) => history.rounds[index]?.isPaused === true)
+    await mapBounded(this.jobs, PARALLEL, job => job.play(index))
     await this.#pauseLinks(index, true)
     const power = fault?.kind === 'power-loss' ? await this.#beforePowerLoss(fault) : undefined
     const isCalm = (!fault || !!power) && !this.#plan.faults.has(index - 1)

@@ -1,23 +1,54 @@
 /** The time, the randomness and the plan of one history, and the record of what has happened in it. */
 import { AssertionError } from 'node:assert'
 import { type Clock, sleep } from '../../../../src/core/clock.ts'
+import { messageOf } from '../../../../src/core/errors.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../../src/core/random.ts'
-import { Plan } from './plan.ts'
+import type { Plan } from './plan.ts'
+import { VirtualTime } from './virtual-time.ts'
 
-export class Chronicle {
+/** How long the nodes may take to settle once the faults have ended. */
+const SETTLE_MS_MAX = 5 * 60_000
+/** The last entries of the trace in the message of a failure. The environment variable STEPS asks for more. */
+const STEPS_SHOWN = Number(process.env['STEPS'] ?? 40)
+
+export type Outcome = Pick<Chronicle, 'trace' | 'counts'>
+
+/** Runs one history under a virtual clock. A rejection names the seed, the plan and the last steps. */
+export async function runHistory<World extends Chronicle<unknown>>(
+  seed: number,
+  create: (time: Clock) => World,
+  script: (world: World) => Promise<void>,
+): Promise<Outcome> {
+  const time = new VirtualTime()
+  let world!: World
+  try {
+    await time.run(seededRandom(~seed), async () => {
+      world = create(time)
+      await script(world)
+    })
+  } catch (cause) {
+    const steps = world.trace.slice(-STEPS_SHOWN).join('\n  ')
+    const where = cause instanceof Error && cause.name !== 'AssertionError' ? cause.stack : messageOf(cause)
+    throw new Error(`seed ${seed} at ${world.elapsedMs} ms: ${where}\n  ${world.plan}\n  ${steps}`, { cause })
+  }
+  world.count('seconds', Math.round(world.elapsedMs / 1000))
+  return { trace: world.trace, counts: world.counts }
+}
+
+export class Chronicle<HistoryPlan = Plan> {
   readonly time: Clock
   readonly random: Random
-  readonly plan: Plan
+  readonly plan: HistoryPlan
   readonly trace: string[] = []
   readonly counts: Record<string, number> = {}
   /** When each fault last ended. Infinite while it lasts. */
   readonly faultEndsMs = new Map<string, number>()
 
-  constructor(seed: number, time: Clock) {
+  constructor(seed: number, time: Clock, drawPlan: (random: Random) => HistoryPlan) {
     this.time = time
     this.random = seededRandom(seed)
-    this.plan = new Plan(this.random)
+    this.plan = drawPlan(this.random)
   }
 
   get elapsedMs(): number {
@@ -44,6 +75,17 @@ export class Chronicle {
 
   pass(ms: number): Promise<void> {
     return sleep(this.time, ms)
+  }
+
+  /** Lets time pass until nothing is missing. */
+  async until(missing: () => string | undefined | Promise<string | undefined>): Promise<void> {
+    const untilMs = this.elapsedMs + SETTLE_MS_MAX
+    for (let waitMs = 250; ; waitMs = Math.min(2 * waitMs, 2000)) {
+      const text = await missing()
+      if (text === undefined) return
+      if (this.elapsedMs > untilMs) throw new AssertionError({ message: `${SETTLE_MS_MAX} ms without faults: ${text}` })
+      await this.pass(waitMs)
+    }
   }
 
   below(bound: number): number {

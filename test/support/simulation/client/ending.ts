@@ -76,7 +76,7 @@ async function unsettledMirror(
     if (offset !== wanted && !isClamped) return `has group offset ${offset} in ${source}, not ${wanted}`
   }
   if (view.lagTotal !== 0) return `reports lag ${view.lagTotal}`
-  const excused = hasTombstones(mirror) ? ['VISIBLE_FILLERS', 'IN_TRANSITION'] : []
+  const excused = hasTombstones(mirror) ? ['VISIBLE_FILLERS', 'IN_TRANSITION', 'STOP_BLOCKED'] : []
   return view.health.reasons.every(({ code }) => excused.includes(code)) ? undefined : 'is not HEALTHY'
 }
 

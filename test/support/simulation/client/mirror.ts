@@ -24,7 +24,7 @@ type Surroundings = Chronicle & { readonly destination: SimulatedBroker }
 export type Disturbance = 'foreign writes' | 'late writes'
 
 /** The brokers' defaults of the configs that the write fence overrides. */
-const DEFAULTS: Readonly<Record<string, string>> = {
+export const DEFAULTS: Readonly<Record<string, string>> = {
   'retention.ms': '604800000',
   'retention.bytes': '-1',
   'cleanup.policy': 'delete',
@@ -120,13 +120,7 @@ export class Mirror {
   }
 
   mayWrite(user: string): boolean {
-    const { authorizer, node } = this.#site.destination
-    const requester = { principal: `User:${user}`, host: '127.0.0.1' }
-    return authorizer.allows(node.controller.image, requester, {
-      operation: 'WRITE',
-      resource: 'TOPIC',
-      name: this.name,
-    })
+    return this.#site.destination.mayWrite(user, this.name)
   }
 
   disturb(disturbance: Disturbance): void {

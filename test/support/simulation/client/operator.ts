@@ -1,24 +1,23 @@
 /** The operator, who sends requests to the link coordinator and does not wait for the responses. */
-import { messageOf } from '../../../../src/core/errors.ts'
 import type { MirrorActionOptions } from '../../../../src/core/mirror-actions.ts'
 import type { Engine } from '../../../../src/link/engine.ts'
 import type { Mirror } from './mirror.ts'
 import { type Feature, LINK } from './plan.ts'
+import { Requests } from './requests.ts'
 import type { Site } from './site.ts'
-import type { ProcessClock } from './virtual-time.ts'
 
 export class Operator {
   linkDeletion: 'requested' | 'accepted' | undefined
   readonly #site: Site
-  readonly #pending = new Set<{ readonly text: string; readonly clock: ProcessClock }>()
+  readonly #requests: Requests
 
   constructor(site: Site) {
     this.#site = site
+    this.#requests = new Requests(site)
   }
 
-  /** The requests that a living process has not responded to. */
   get pending(): string[] {
-    return [...this.#pending].flatMap(({ text, clock }) => (clock.isKilled ? [] : text))
+    return this.#requests.pending
   }
 
   /** The actions that the plan enables. Stops come later, so that there is something to stop. */
@@ -103,20 +102,6 @@ export class Operator {
   }
 
   #send(text: string, request: (engine: Engine) => Promise<unknown>): void {
-    const site = this.#site
-    const node = site.nodes.find(({ engine }) => engine?.ready)
-    if (!node?.engine) return
-    const pending = { text, clock: node.clock }
-    site.note(`the operator requests of node ${node.id}: ${text}`)
-    this.#pending.add(pending)
-    void request(node.engine)
-      .catch(error => {
-        if (error instanceof TypeError || error instanceof RangeError) throw error
-        return messageOf(error)
-      })
-      .then(result => {
-        this.#pending.delete(pending)
-        site.note(`response to ${text}: ${result ?? 'accepted'}`)
-      })
+    this.#requests.send(this.#site.nodes, text, request)
   }
 }

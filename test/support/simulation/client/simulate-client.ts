@@ -2,11 +2,11 @@
  * One history of client mode, from its seed alone. Nodes with the product's wiring mirror between two brokers in
  * memory, through faults and operator actions. Then the faults end, all mirrors settle, and all of them are stopped.
  */
-import { AssertionError } from 'node:assert'
+import type { Clock } from '../../../../src/core/clock.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
-import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import { FindCoordinatorApi } from '../../../../src/protocol/messages/10-find-coordinator.ts'
 import type { Simulator } from '../simulator.ts'
+import { type Outcome, runHistory } from './chronicle.ts'
 import {
   APPLICATION,
   aclOf,
@@ -19,34 +19,17 @@ import { checkStopped, hasTombstones, unsettled } from './ending.ts'
 import { Faults } from './faults.ts'
 import { Mirror } from './mirror.ts'
 import { Operator } from './operator.ts'
-import { GROUP } from './plan.ts'
+import { GROUP, Plan } from './plan.ts'
 import { SimulatedNode } from './simulated-node.ts'
 import { Site } from './site.ts'
 import type { SourcePartition } from './source.ts'
 import { checkStatus, viewOf } from './status-checks.ts'
-import { VirtualTime } from './virtual-time.ts'
 
 const STEPS = 60
-/** How long the nodes may take to settle once the faults have ended. */
-const SETTLE_MS_MAX = 5 * 60_000
-/** The last entries of the trace in the message of a failure. The environment variable STEPS asks for more. */
-const STEPS_SHOWN = Number(process.env['STEPS'] ?? 40)
 
-export async function simulateClient(seed: number): Promise<Pick<Site, 'trace' | 'counts'>> {
-  const time = new VirtualTime()
-  let site!: Site
-  try {
-    await time.run(seededRandom(~seed), async () => {
-      site = new Site(seed, time)
-      await new History(site).run()
-    })
-  } catch (cause) {
-    const steps = site.trace.slice(-STEPS_SHOWN).join('\n  ')
-    const where = cause instanceof Error && cause.name !== 'AssertionError' ? cause.stack : messageOf(cause)
-    throw new Error(`seed ${seed} at ${site.elapsedMs} ms: ${where}\n  ${site.plan}\n  ${steps}`, { cause })
-  }
-  site.count('seconds', Math.round(site.elapsedMs / 1000))
-  return { trace: site.trace, counts: site.counts }
+export function simulateClient(seed: number): Promise<Outcome> {
+  const create = (time: Clock): Site => new Site(seed, time, random => new Plan(random))
+  return runHistory(seed, create, site => new History(site).run())
 }
 
 export const clientSimulator: Simulator = {
@@ -208,15 +191,7 @@ class History {
   }
 
   /** Lets time pass, with all checks, until nothing is missing. */
-  async #until(missing: () => string | undefined | Promise<string | undefined>): Promise<void> {
-    const site = this.#site
-    const untilMs = site.elapsedMs + SETTLE_MS_MAX
-    for (let waitMs = 250; ; waitMs = Math.min(2 * waitMs, 2000)) {
-      await this.#check()
-      const text = await missing()
-      if (text === undefined) return
-      if (site.elapsedMs > untilMs) throw new AssertionError({ message: `${SETTLE_MS_MAX} ms without faults: ${text}` })
-      await site.pass(waitMs)
-    }
+  #until(missing: () => string | undefined | Promise<string | undefined>): Promise<void> {
+    return this.#site.until(() => this.#check().then(missing))
   }
 }

@@ -34,6 +34,11 @@ export interface Fault {
   readonly onHeld?: (release: () => void) => void
 }
 
+interface AccessOptions {
+  readonly superUsers?: readonly string[]
+  readonly allowIfNoAcl?: boolean
+}
+
 const FILE = new Map([
   ['group.initial.rebalance.delay.ms', '0'],
   ['offsets.topic.num.partitions', '1'],
@@ -60,12 +65,12 @@ export class SimulatedBroker {
   readonly #connections = new Set<() => void>()
 
   /** The simulation's own requests are anonymous, and always allowed. */
-  constructor(time: Clock, random: Random, superUsers: readonly string[] = []) {
+  constructor(time: Clock, random: Random, { superUsers = [], allowIfNoAcl = false }: AccessOptions = {}) {
     this.#time = time
     this.#random = random
     this.authorizer = new StandardAuthorizer({
       superUsers: new Set(['User:ANONYMOUS', ...superUsers]),
-      allowIfNoAcl: false,
+      allowIfNoAcl,
     })
   }
 
@@ -88,6 +93,12 @@ export class SimulatedBroker {
 
   overrides(topic: string): ReadonlyMap<string, string> {
     return configOverrides(this.node.controller.image, { type: ConfigResourceType.TOPIC, name: topic })
+  }
+
+  mayWrite(user: string, topic: string): boolean {
+    const requester = { principal: `User:${user}`, host: '127.0.0.1' }
+    const action = { operation: 'WRITE', resource: 'TOPIC', name: topic } as const
+    return this.authorizer.allows(this.node.controller.image, requester, action)
   }
 
   /** Connects a process as `User:lockstep`. */

@@ -15,7 +15,8 @@ import type { Chronicle } from './chronicle.ts'
 import type { SimulatedBroker } from './simulated-broker.ts'
 import { ProcessClock } from './virtual-time.ts'
 
-interface Surroundings extends Chronicle {
+interface Surroundings extends Pick<Chronicle, 'time' | 'random' | 'elapsedMs' | 'note'> {
+  readonly plan: { readonly nodeProperties: ReadonlyMap<string, string> }
   readonly source: { readonly broker: SimulatedBroker }
   readonly destination: SimulatedBroker
   readonly nodes: readonly SimulatedNode[]
@@ -86,6 +87,8 @@ export class SimulatedNode {
       const { client } = await connectToDestination(settings, { ...environment, dialFor: () => toDestination })
       startup.onStop('destination client', () => client.close())
       const sources = kafkaSource({ ...environment, dialFor: () => toSource })
+      const { reverseTransactionWaitMs } = settings
+      const own = { sources, secrets: new SecretKeyBox([KEY]), reverseTransactionWaitMs }
       const links = await openLinks({
         ...environment,
         mode: settings.client,
@@ -93,7 +96,7 @@ export class SimulatedNode {
         signatures,
         client,
         startup,
-        openEngine: async ports => ({ engine: new Engine({ ...ports, sources, secrets: new SecretKeyBox([KEY]) }) }),
+        openEngine: async ports => ({ engine: new Engine({ ...ports, ...own }) }),
         transport: { fetch: (url, init) => this.#call(clock, url, init) },
       })
       if (clock.isKilled) return

@@ -7,7 +7,10 @@ import type { SimulatedNode } from './simulated-node.ts'
 import { Source } from './source.ts'
 
 export class Site extends Chronicle {
-  readonly source: Source = new Source(this, new SimulatedBroker(this.time, this.random, ['User:lockstep']))
+  readonly source: Source = new Source(
+    this,
+    new SimulatedBroker(this.time, this.random, { superUsers: ['User:lockstep'] }),
+  )
   readonly destination = new SimulatedBroker(this.time, this.random)
   readonly nodes: SimulatedNode[] = []
   readonly mirrors: Mirror[] = []

@@ -143,7 +143,10 @@ export class ClientChecks {
       timestamps.flatMap((each, delta) => (each >= timestamp ? baseOffset + delta : [])),
     )
     const { logStartOffset, tail } = leader.log
-    const first = matches.find(offset => offset >= logStartOffset) ?? Number.POSITIVE_INFINITY
+    // As in Kafka, a new leader can have an older log start offset than its predecessor gave the brokers.
+    const brokerStarts = site.brokers.map(id => site.cluster.replica(id, leader.index)?.log.logStartOffset ?? 0)
+    const deletedEnd = Math.min(Math.max(...brokerStarts), tail.startOffset, this.#mirror.deletableOffset)
+    const first = matches.find(offset => offset >= Math.max(logStartOffset, deletedEnd)) ?? Number.POSITIVE_INFINITY
     const wasRight = found >= startBefore && found <= first && matches.includes(found)
     const isRight = wasRight || (found === Number.POSITIVE_INFINITY && first >= highWatermark)
     site.demand(isRight, () => `${what} finds offset ${found} instead of ${first}`)

@@ -28,5 +28,6 @@ export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOpt
     ],
     data: { link_name: link, dry_run: isDry, cleared_configs: cleared },
     warnings: report?.warnings,
+    codes: report?.warning_codes,
   })
 }

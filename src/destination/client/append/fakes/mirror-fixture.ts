@@ -275,6 +275,7 @@ export class MirrorFixture {
         await sleep(this.clock, 5)
         routes = current()
       },
+      denialOf: () => undefined,
       idAt: async () => this.topicId,
       config: (_, key) => {
         if (key === 'cleanup.policy') return this.stalePolicy ?? log.cleanupPolicy

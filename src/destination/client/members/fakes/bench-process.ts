@@ -1,9 +1,12 @@
 /** The clock and the network of one node in tests. Its requests go to a broker in memory, and can be held or lost. */
+
 import { type TestNode, testClient } from '../../../../broker/fakes/test-node.ts'
 import { BrokerClient } from '../../../../client/broker-client.ts'
 import { fetchMetadata } from '../../../../client/metadata-request.ts'
+import { ApiTimeout } from '../../../../client/pool/api-timeout.ts'
 import { abortable } from '../../../../core/abort.ts'
 import type { Clock } from '../../../../core/clock.ts'
+import { SerialQueue } from '../../../../core/serial-queue.ts'
 import type { BrokerConnection, SendOptions } from '../../../../network/broker-connection.ts'
 import type { Api } from '../../../../protocol/schema/message.ts'
 import type { Environment } from '../environment.ts'
@@ -41,16 +44,25 @@ export class BenchProcess {
       },
     }
     const connectTo = async (): Promise<BrokerConnection> => this.#connection()
+    const sendToAny = <T>(request: (connection: BrokerConnection) => Promise<T>) => request(this.#connection())
     const pool = {
       signal: this.#ended.signal,
       brokers: [{ id: 1 }],
       broker: () => ({ id: 1 }),
       connectTo,
-      sendToAny: <T>(request: (connection: BrokerConnection) => Promise<T>) => request(this.#connection()),
+      sendToAny,
+      sendToFirstThatServes: sendToAny,
       metadata: (names: readonly string[]) => fetchMetadata(this.#connection(), names),
     } as unknown as Environment['client']['pool']
     const connections = { to: connectTo }
-    this.client = { pool, connections, brokers: new BrokerClient(connections) }
+    this.client = {
+      pool,
+      connections,
+      brokers: new BrokerClient(connections),
+      timeout: new ApiTimeout({ clock: this.clock, timeoutMs: 60_000 }),
+      mutations: new SerialQueue(),
+      options: { clock: this.clock },
+    }
   }
 
   /** Applies to the next request of that API. */

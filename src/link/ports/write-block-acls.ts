@@ -4,10 +4,9 @@
  * markers.
  */
 
-import type { Uuid } from '../../../core/uuid.ts'
-import type { CutoverTopic } from '../../api/cutover-api.ts'
-import { aclText } from '../../ports/acl-names.ts'
-import type { AclBinding } from '../../ports/index.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { aclText } from './acl-names.ts'
+import type { AclBinding } from './acl-ports.ts'
 
 const TOPIC = 2
 const TRANSACTIONAL_ID = 5
@@ -60,7 +59,11 @@ export function isWriteBlock(entry: AclBinding, acls: readonly AclBinding[]): bo
 /** `recorded` are the link's own blocks. They are recognized even if a tool at the source has deleted their markers. */
 export function withoutWriteBlocks(
   acls: readonly AclBinding[],
-  recorded: readonly CutoverTopic[] = [],
+  recorded: readonly {
+    readonly sourceTopic: string
+    readonly createsDeny: boolean
+    readonly createsAllow: boolean
+  }[] = [],
 ): readonly AclBinding[] {
   const blocks = new Set<string>()
   for (const { sourceTopic, createsDeny, createsAllow } of recorded) {

@@ -1,0 +1,53 @@
+/** Controls LiveLoad.java. One JVM serves all copiers, so that each meets clients that are equally warm. */
+import { ok } from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { kafkaJars } from '../../test/support/kafka/jars.ts'
+import type { ManyPartitionsPlan } from '../../test/support/scenarios/many-partitions.ts'
+import { MIRROR_MAKER_VERSION } from '../mirror/mirror-maker.ts'
+
+export interface LoadReport {
+  readonly sent: number
+  readonly received: number
+  /** From the producer's call to the consumer of the copy. */
+  readonly p50Ms: number
+  readonly p99Ms: number
+}
+
+export interface LiveLoad {
+  readonly pid: number
+  start(plan: ManyPartitionsPlan, of: { source: string; destination: string; codec: string }): Promise<unknown>
+  setRate(recordsPerSecond: number): Promise<unknown>
+  /** Covers the time since the last report. */
+  report(): Promise<LoadReport>
+  stop(): Promise<unknown>
+  close(): Promise<void>
+}
+
+export async function openLiveLoad(): Promise<LiveLoad> {
+  const classPath = join(await kafkaJars(MIRROR_MAKER_VERSION), '*')
+  const jvm = ['-Xms512m', '-Xmx512m', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
+  const child = spawn('java', [...jvm, '-cp', classPath, join(import.meta.dirname, 'LiveLoad.java')], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  })
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  const call = async (...words: readonly (string | number)[]): Promise<string> => {
+    child.stdin.write(`${words.join(' ')}\n`)
+    const line = await lines.next()
+    ok(!line.done, 'the load has ended')
+    return line.value
+  }
+  return {
+    pid: child.pid ?? 0,
+    start: ({ prefix, topics, partitions }, { source, destination, codec }) =>
+      call('start', source, destination, prefix, topics, partitions, codec),
+    setRate: rate => call('rate', rate),
+    async report() {
+      const [sent = 0, received = 0, p50Ms = 0, p99Ms = 0] = (await call('report')).split(' ').map(Number)
+      return { sent, received, p50Ms, p99Ms }
+    },
+    stop: () => call('stop'),
+    close: async () => void child.kill('SIGKILL'),
+  }
+}

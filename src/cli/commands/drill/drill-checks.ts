@@ -1,0 +1,246 @@
+/** Judges the node's responses for a drill: which of them mean that a failover would not work. Pure. */
+import { durationText } from '../../../core/duration-text.ts'
+import type { HealthCode } from '../../../core/health-reasons.ts'
+import type { GroupSyncState } from '../../../core/link-states.ts'
+import { listed } from '../../../core/listed.ts'
+import type { WarningCode } from '../../../core/warning-codes.ts'
+import type { NodeData } from '../../../rest/schemas/clusters.ts'
+import { failoverSummary } from '../../../rest/schemas/failover-text.ts'
+import type { LinkData } from '../../../rest/schemas/links.ts'
+import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
+import type { SourceTopicData } from '../../../rest/schemas/source-topics.ts'
+import type { VerificationData } from '../../../rest/schemas/verification.ts'
+import { byteText, counted } from '../../words.ts'
+import { type DrillCost, type DrillFinding, type FindingStatus, found, type Outcome } from './drill-report.ts'
+
+/** The reasons that weigh more in a drill than their health level says. */
+const OF_REASONS: Readonly<Record<string, FindingStatus>> = {
+  LINK_STATE_BLOCKED: 'FAILED',
+  FENCE_NOT_REMOVABLE: 'FAILED',
+  NOT_CAUGHT_UP: 'FAILED',
+  TASK_FAILING: 'FAILED',
+  LINK_ERROR: 'UNKNOWN',
+  COMPARISON_FAILING: 'UNKNOWN',
+} satisfies Partial<Record<HealthCode, FindingStatus>>
+
+const OF_HEALTH: Readonly<Record<string, FindingStatus>> = { UNHEALTHY: 'FAILED', DEGRADED: 'WARNING' }
+
+/** Every other code is a warning. INFO is what a failover of healthy mirrors reports too. */
+const OF_WARNINGS: Readonly<Record<string, FindingStatus>> = {
+  WRITES_REFUSED: 'FAILED',
+  RECORDS_LOST: 'FAILED',
+  RECORDS_DIFFER: 'FAILED',
+  COPY_DAMAGED: 'FAILED',
+  PARTITIONS_OMITTED: 'FAILED',
+  GROUP_SKIPS_RECORDS: 'FAILED',
+  GROUPS_NEED_RESET: 'FAILED',
+  GROUPS_NOT_REWOUND: 'FAILED',
+  LOCKOUT: 'FAILED',
+  ACCESS_LOST: 'FAILED',
+  NOT_COMPARED: 'UNKNOWN',
+  ACCESS_UNKNOWN: 'UNKNOWN',
+  END_UNKNOWN: 'UNKNOWN',
+  LAG_OUTDATED: 'UNKNOWN',
+  GROUPS_REWOUND: 'INFO',
+  ENDS_WITH_MARKER: 'INFO',
+  CONTROL_BATCHES: 'INFO',
+  RETRY_WINDOW: 'INFO',
+} satisfies Partial<Record<WarningCode, FindingStatus>>
+
+/** A dry run returns only the first of these. Other checks have all of them. */
+const OF_OTHER_CHECKS: readonly string[] = [
+  'TOPICS_LEFT_BEHIND',
+  'RECORDS_DIFFER',
+  'CLUSTERS_DIFFER',
+  'NOT_COMPARED',
+  'LOCKOUT',
+  'ACCESS_LOST',
+  'ACCESS_GAINED',
+  'ACCESS_UNKNOWN',
+  'CREDENTIALS_NOT_COPIED',
+  'QUOTAS_NOT_COPIED',
+  'GROUP_CONFIGS_DIFFER',
+  'GROUP_CONFIGS_UNKNOWN',
+] satisfies WarningCode[]
+
+/** In every other state, the group would not resume at its position. */
+const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
+  SYNCED: 'INFO',
+  STALE: 'INFO',
+  CLAMPED: 'INFO',
+  SYNCED_BY_PEER: 'INFO',
+  WAITING: 'WARNING',
+  IN_USE: 'WARNING',
+  INCOMPLETE: 'WARNING',
+} satisfies Partial<Record<GroupSyncState, FindingStatus>>
+
+/** The comparison has these subjects for what it could not read, although no value of it would be a warning. */
+const OPTIONAL_SUBJECTS: readonly string[] = ['client quotas', 'SCRAM users']
+
+const ENDED =
+  "Mirroring has ended, so this cluster does not get the source's new records. If clients use the source's topic, " +
+  'run lockstep mirror truncate-and-restore here, or delete the topic here and mirror it again.'
+
+const isOff = ({ tasks }: LinkData, task: string): boolean =>
+  tasks?.find(({ task_name: name }) => name === task)?.state === 'NOT_CONFIGURED'
+
+/** `mirrors` are those that have not stopped. */
+export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nodes: readonly NodeData[]): Outcome {
+  // Without an objective, only the lag shows that the standby is too far behind.
+  const hasObjective = typeof link.recovery_point?.objective_ms === 'number'
+  const statusOf = (code: string, health: string): FindingStatus =>
+    code === 'LAGGING' && !hasObjective ? 'FAILED' : (OF_REASONS[code] ?? OF_HEALTH[health] ?? 'UNKNOWN')
+  const ofMirrors = mirrors.flatMap(
+    ({ mirror_topic_name: topic, mirror_status: state, health, health_reasons = [] }) => [
+      ...(state === 'ACTIVE' ? [] : [found('FAILED', `The mirror is ${state}.`, { topics: [topic] })]),
+      ...(health ? [] : [found('UNKNOWN', 'The link coordinator reports no health. Upgrade it.', { topics: [topic] })]),
+      ...health_reasons.map(({ code, health: level, message }) =>
+        found(statusOf(code, level), message, { code, topics: [topic] }),
+      ),
+    ],
+  )
+  const ofLink = (link.health_reasons ?? [])
+    .filter(({ code }) => code !== 'RECOVERY_POINT_TOO_OLD' && !ofMirrors.some(each => each.code === code))
+    .map(({ code, health, message }) => found(statusOf(code, health), message, { code }))
+  const ofNodes = nodes
+    .filter(({ health }) => health !== 'HEALTHY')
+    .map(({ node_id: id, health }) => found('WARNING', `Node ${id} is ${health}. Run: lockstep node list`))
+  const healthy = mirrors.filter(({ health }) => health === 'HEALTHY').length
+  return {
+    summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${counted(nodes.length, 'node')}`,
+    findings: [...ofMirrors, ...ofLink, ...ofNodes],
+  }
+}
+
+/** `missing` are the source topics that the link selects, and `unselected` the other topics without a mirror. */
+export function judgeTopics(missing: readonly SourceTopicData[], unselected: readonly SourceTopicData[]): Outcome {
+  const names = unselected.map(({ source_topic_name: name }) => name)
+  return {
+    summary:
+      missing.length === 0
+        ? 'Every selected source topic has a mirror'
+        : `${counted(missing.length, 'selected source topic')} without a mirror`,
+    findings: missing.map(({ source_topic_name: topic, reason, message, mirroring_ended: hasEnded }) =>
+      hasEnded
+        ? found('FAILED', ENDED, { code: 'MIRRORING_ENDED', topics: [topic] })
+        : found(reason === 'PENDING' ? 'WARNING' : 'FAILED', message ?? '', { code: reason, topics: [topic] }),
+    ),
+    notTested: names.length > 0 ? [`The link does not select these source topics: ${listed(names)}.`] : [],
+  }
+}
+
+export function judgeRecoveryPoint({ recovery_point: point }: LinkData): Outcome {
+  const unset = found('NOT_TESTED', 'The link has no objective. Set recovery.point.objective.ms.')
+  if (!point) return { summary: 'The link takes no recovery points', findings: [unset] }
+  const { age_ms: ageMs, objective_ms: objectiveMs, held_back_by: topics, error } = point
+  const age = ageMs === null ? 'None yet' : `${durationText(ageMs)} old`
+  const findings = error === null ? [] : [found('UNKNOWN', `The source's end offsets cannot be read: ${error}`)]
+  if (ageMs === null) findings.push(found('FAILED', 'The link has no recovery point.', { topics }))
+  else if (objectiveMs !== null && ageMs > objectiveMs)
+    findings.push(found('FAILED', 'The recovery point is older than the objective.', { topics }))
+  if (objectiveMs === null) return { summary: age, findings: [...findings, unset] }
+  return { summary: `${age}, with an objective of ${durationText(objectiveMs)}`, findings }
+}
+
+export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[]): Outcome {
+  const returned = new Set(rows.map(row => row.mirror_topic_name))
+  const omitted = topics.filter(topic => !returned.has(topic))
+  return {
+    summary: `Would fail over ${rows.filter(row => !row.error_code).length} of ${counted(topics.length, 'topic')}`,
+    findings: [
+      ...omitted.map(topic => found('UNKNOWN', 'The dry run has no result for this topic.', { topics: [topic] })),
+      ...rows.flatMap(rowFindings),
+    ],
+  }
+}
+
+export function rowFindings(row: AlterRow): DrillFinding[] {
+  const one = (status: FindingStatus, message: string, code: string | null = null): DrillFinding =>
+    found(status, message, { code, topics: [row.mirror_topic_name] })
+  if (row.error_code) return [one('FAILED', `The failover would be refused: ${row.error_message}`)]
+  const atRisk = row.retention_bytes_at_risk
+  return [
+    ...row.partitions.flatMap(({ waiting_for: blocker, last_known_lag: lag }) => [
+      ...(blocker === null ? [] : [one('FAILED', `The failover would wait for: ${blocker}`)]),
+      ...(lag === null ? [one('UNKNOWN', 'The lag is unknown, and so are the lost records.')] : []),
+    ]),
+    ...(row.warnings ?? []).flatMap((message, index) => {
+      const code = row.warning_codes?.[index]
+      if (code === undefined) return one('UNKNOWN', message)
+      return OF_OTHER_CHECKS.includes(code) ? [] : one(OF_WARNINGS[code] ?? 'WARNING', message, code)
+    }),
+    ...(row.group_offsets ?? []).flatMap(({ group_id: group, state, reason }) => {
+      const status = OF_GROUP_STATES[state] ?? 'FAILED'
+      return status === 'INFO' ? [] : one(status, `Group "${group}" is ${state}${reason ? `: ${reason}` : ''}`, state)
+    }),
+    ...(atRisk
+      ? [one('WARNING', `Retention would soon delete ${byteText(atRisk)} of old data.`, 'RETENTION_DELETES')]
+      : []),
+    ...(row.split_transactions ? [one('WARNING', 'Transactions may be split.', 'SPLIT_TRANSACTIONS')] : []),
+  ]
+}
+
+/** Null unless the dry run has a result for every topic, because a sum over the others would look too good. */
+export function costOf(link: LinkData, topics: readonly string[], rows: readonly AlterRow[]): DrillCost | null {
+  if (rows.length < topics.length || rows.some(row => row.error_code)) return null
+  const { lost, repeated } = failoverSummary(rows)
+  const lags = rows.flatMap(row => row.partitions).map(({ last_known_lag: lag }) => lag)
+  const outdated = rows.flatMap(row => (row.warning_codes?.includes('LAG_OUTDATED') ? row.mirror_topic_name : []))
+  const isOutdated = outdated.length > 0
+  const ageMs = link.recovery_point?.age_ms ?? null
+  // The dry run counts on a final offset sync, which a lost source does not allow.
+  const since = ageMs === null ? 'since the last offset sync' : `in the last ${durationText(ageMs)}`
+  const hasGroups = rows.some(row => row.group_offsets?.length)
+  return {
+    lost: isOutdated ? `Unknown, because the lag of ${listed(outdated, 3)} is outdated.` : lost,
+    repeated: hasGroups ? `${repeated} If the source is lost, groups repeat what they processed ${since}.` : repeated,
+    known_lost_records:
+      isOutdated || lags.includes(null) ? null : lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0),
+  }
+}
+
+export function judgeRecords(verification: VerificationData, sample: number): Outcome {
+  const { outcome, done_offsets: offsets, topics } = verification
+  const findings = topics.flatMap(({ mirror_topic_name: topic, error_message: error, partitions }) => {
+    if (error !== null) return found('UNKNOWN', error, { topics: [topic] })
+    return partitions
+      .filter(({ state }) => state !== 'EQUAL')
+      .map(({ partition, state, difference, message, not_compared: ranges }) => {
+        const text = difference
+          ? `Partition ${partition} differs at offset ${difference.offset}: ${difference.message}`
+          : `Partition ${partition} is ${state}: ${message ?? ranges.map(({ reason }) => reason).join('; ')}`
+        return found(difference ? 'FAILED' : 'UNKNOWN', text, { topics: [topic] })
+      })
+  })
+  if (outcome !== 'EQUAL' && findings.length === 0) findings.push(found('UNKNOWN', `The result is ${outcome}.`))
+  if (outcome === 'EQUAL' && offsets === 0) findings.push(found('NOT_TESTED', 'The mirrors have no records.'))
+  return {
+    summary: `${counted(offsets, 'offset')} (${byteText(verification.compared_bytes)}) compared with the source`,
+    findings,
+    notTested: [`Records before the last ${counted(sample, 'offset')} of each partition were not compared.`],
+  }
+}
+
+export function judgeComparison(link: LinkData, { findings }: VerificationData): Outcome {
+  const syncsGroups = !isOff(link, 'ConsumerOffsetSync')
+  const statusOf = (status: string, code: string, subject: string): FindingStatus => {
+    if (status === 'FAILED') return status
+    if (status === 'INFO')
+      return code === 'ACCESS_UNKNOWN' && !OPTIONAL_SUBJECTS.includes(subject) ? 'NOT_TESTED' : status
+    // No producer or consumer needs an ACL on the cluster.
+    return code === 'ACCESS_LOST' && subject === 'cluster' ? 'WARNING' : (OF_WARNINGS[code] ?? 'WARNING')
+  }
+  return {
+    summary: `Log start offsets, ${syncsGroups ? 'groups, ' : ''}ACLs, users and quotas`,
+    findings: [
+      ...(findings?.map(({ status, subject, message, code = 'CLUSTERS_DIFFER' }) =>
+        found(statusOf(status, code, subject), `${subject}: ${message}`, { code }),
+      ) ?? [found('UNKNOWN', 'The link coordinator does not compare the clusters. Upgrade it.')]),
+      ...(syncsGroups ? [] : [found('WARNING', 'The link syncs no groups, so consumers would lose their positions.')]),
+    ],
+    notTested: [
+      ...(findings ?? []).flatMap(({ subject, message }) => (OPTIONAL_SUBJECTS.includes(subject) ? message : [])),
+      ...(isOff(link, 'SchemaSync') ? ['The link syncs no schemas, so no schema registry was checked.'] : []),
+    ],
+  }
+}

@@ -1,0 +1,63 @@
+/** `lockstep drill`: reports whether a failover would work now, and what it would cost. */
+import { randomBytes } from 'node:crypto'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { CANARY_PREFIX } from '../../../core/canary-names.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { itemsOf } from '../../../core/properties.ts'
+import type { CommandAction } from '../../command-row.ts'
+import { EXIT, Interrupted } from '../../failure.ts'
+import { lengthOfTime, wholeNumber } from '../../number-option.ts'
+import { printData } from '../../output.ts'
+import { UsageError } from '../../usage-error.ts'
+import { type DrillReport, isBlocking } from './drill-report.ts'
+import { drillMarkdown, printDrill } from './drill-text.ts'
+import { runDrill } from './run-drill.ts'
+
+interface Options {
+  readonly link: string
+  readonly reportDir?: string
+  readonly sample?: string
+  readonly timeout?: string
+  readonly canary?: string
+  readonly cleanUp?: boolean
+  readonly accept?: readonly string[]
+}
+
+export const drill: CommandAction<Options> = async (context, _args, options) => {
+  const { admin, terminal } = context
+  const { link, reportDir, canary: topic } = options
+  const request = {
+    admin,
+    link,
+    sample: wholeNumber('--sample', options.sample, 1) ?? 1000,
+    timeoutMs: lengthOfTime('--timeout', options.timeout ?? '10m'),
+    accepted: new Set(options.accept?.flatMap(codes => itemsOf(codes.toUpperCase()))),
+    canary: topic === undefined ? undefined : { topic, name: CANARY_PREFIX + randomBytes(6).toString('hex') },
+    cleansUp: options.cleanUp,
+    progress: (step: string): void => void (terminal.errIsScreen && terminal.err(`${step}…\n`)),
+  }
+  if (reportDir !== undefined)
+    await mkdir(reportDir, { recursive: true }).catch(error => {
+      throw new UsageError(`--report-dir: ${messageOf(error)}`)
+    })
+  return await terminal.interruptible(async signal => {
+    const { report, error } = await runDrill({ ...request, signal })
+    if (context.format !== 'human') printData(context, report)
+    else if (error === undefined) printDrill(terminal, report)
+    // A drill that could not run leaves a report too. Otherwise an earlier pass would be the newest one.
+    if (reportDir !== undefined) for (const path of await save(reportDir, report)) terminal.err(`Wrote ${path}\n`)
+    if (error !== undefined) throw error
+    if (signal.aborted) throw new Interrupted('The drill was interrupted.')
+    return isBlocking(report.result) ? EXIT.partly : EXIT.ok
+  }, request.canary && `The canary may still exist. To remove it, run: lockstep drill --link ${link} --clean-up`)
+}
+
+/** It overwrites no file. */
+async function save(directory: string, report: DrillReport): Promise<string[]> {
+  const name = `drill-${report.link_name.replace(/[^\w.-]/g, '_')}-${report.start_time.replace(/[-:]/g, '')}`
+  const [markdown, json] = [join(directory, `${name}.md`), join(directory, `${name}.json`)]
+  await writeFile(markdown, drillMarkdown(report), { flag: 'wx' })
+  await writeFile(json, `${JSON.stringify(report, null, 2)}\n`, { flag: 'wx' })
+  return [markdown, json]
+}

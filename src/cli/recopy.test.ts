@@ -1,0 +1,271 @@
+/** `truncate-and-restore --recopy` from the command line through REST to the engine, between two fake clusters. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { globSync } from 'node:fs'
+import { type FileHandle, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { AdminClient } from '../admin/admin-client.ts'
+import { linkError } from '../link/api/errors.ts'
+import { batchAt, mirrorRequest } from '../link/fakes/engine-fixture.ts'
+import { PeerFixture } from '../link/fakes/peer-clusters.ts'
+import { runAction } from '../link/fakes/reversed-peers.ts'
+import { batchesIn } from '../protocol/batches/batch-iteration.ts'
+import { buildBatch } from '../protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../protocol/batches/control-batch.ts'
+import { FakeEngine, fakeContext } from '../rest/fakes/fake-engine.ts'
+import type { Need } from '../rest/ports.ts'
+import { buildRestApplication } from '../rest/server.ts'
+import { openExport } from './commands/tail/exported-records.ts'
+import { fakeTerminal } from './fakes/fake-terminal.ts'
+import { Program } from './program.ts'
+import type { Terminal } from './terminal.ts'
+
+const inTransaction = (offset: number, count: number, producerId: bigint): Buffer =>
+  batchAt(offset, count, { producerId, transactional: true })
+
+const marker = (offset: number, producerId: bigint, type: 'commit' | 'abort'): Buffer =>
+  buildEndMarker({ type, offset, producerId, producerEpoch: 0, coordinatorEpoch: 0, leaderEpoch: 0, timestamp: 1n })
+
+/** West has mirrored `common` and was failed over. East, which cannot truncate, has then got `stranded`. */
+async function failedOver(t: TestContext, common = [batchAt(0, 3)], stranded = [batchAt(3, 4, { timeMs: 2000 })]) {
+  const fixture = new PeerFixture()
+  const { east, west } = fixture
+  east.cluster.canTruncate = false
+  await fixture.start()
+  east.cluster.addTopic('orders', 1)
+  for (const batch of common) east.write('orders', batch)
+  await west.engine.createMirror('twin', mirrorRequest('orders'))
+  await fixture.pass(1000)
+  await runAction(west, 'failover')
+  await fixture.pass(500)
+  for (const batch of stranded) east.write('orders', batch)
+  west.write('orders', batchAt(west.end('orders') ?? 0, 2, { timeMs: 3000 }))
+  await fixture.pass(2000)
+
+  const denied = new Set<string>()
+  const access = {
+    firstDenied: (_: unknown, needs: readonly Need[]) => needs.find(n => denied.has(`${n.operation} ${n.resource}`)),
+  }
+  const app = await buildRestApplication(fakeContext(new FakeEngine(), { engine: east.engine, access }))
+  const url = await app.listen({ port: 0, host: '127.0.0.1' })
+  const directory = await mkdtemp(join(tmpdir(), 'lockstep-recopy-'))
+  t.after(() => Promise.all([app.close(), fixture.stop(), rm(directory, { recursive: true })]))
+  // The engine's time passes only while it works on an action, so a slow disk cannot expire anything.
+  const alterMirrors = east.engine.alterMirrors.bind(east.engine)
+  east.engine.alterMirrors = async (...request) => {
+    let isDone = false
+    const rows = alterMirrors(...request).finally(() => {
+      isDone = true
+    })
+    rows.catch(() => {})
+    while (!isDone) await fixture.pass(250, 250)
+    return await rows
+  }
+  const run = async (args: readonly string[], change: Partial<Terminal> & { answer?: string } = {}) => {
+    const selection = args.includes('--pattern') ? [] : ['orders']
+    const terminal = Object.assign(fakeTerminal({ answer: change.answer }), change)
+    const program = new Program({ terminal, env: { LOCKSTEP_URL: url, HOME: '/nonexistent' } }, '')
+    const code = await program.run(['mirror', 'truncate-and-restore', ...selection, '--link', 'twin', ...args])
+    return { code, ...terminal.written, asked: terminal.asked }
+  }
+  const topic = east.cluster.topicNamed('orders')
+  ok(topic)
+  return {
+    fixture,
+    denied,
+    directory,
+    topic,
+    admin: new AdminClient({ url }),
+    run,
+    recopy: (more: readonly string[] = [], change?: Parameters<typeof run>[1]) =>
+      run(['--recopy', '--export-dir', directory, ...more], change),
+    files: (pattern = '**/*.log*') => globSync(join(directory, pattern)).sort(),
+    isKept: () => east.cluster.topicNamed('orders') === topic && east.isWritable('orders'),
+  }
+}
+
+async function committedOffsets(path = ''): Promise<number[]> {
+  const offsets: number[] = []
+  for await (const { offset } of (await openExport(path)).committed()) offsets.push(offset)
+  return offsets
+}
+
+test('a recopy shows its cost, asks, exports the stranded batches, and then replaces the topic', async t => {
+  const { fixture, topic, run, recopy, files, isKept } = await failedOver(t)
+  match((await run([])).out, /lockstep mirror truncate-and-restore --recopy/)
+  match((await run(['--recopy'])).err, /--recopy needs --export-dir/)
+  match((await run(['--export-dir', 'x'])).err, /need --recopy/)
+  match((await run(['--recopy', '--dry-run'])).out, /History Offsets\norders +\d+ \w+ +\S.* +4 +0\n/)
+  match((await run(['--recopy', '--dry-run'])).out, /Kafka\s+deletes\s+the\s+group\s+offsets/)
+  const [preview] = JSON.parse((await recopy(['--dry-run', '-o', 'json'])).out)
+  deepEqual(preview.recopy.ranges, [{ partition: 0, from_offset: 3, to_offset: 7, kind: 'stranded' }])
+  const declined = await recopy([], { answer: 'n' })
+  match(declined.asked[0] ?? '', /^After the export, 1 topic will be deleted on this cluster/)
+  deepEqual([declined.code, files(), isKept()], [1, [], true])
+
+  const { code, out, err } = await recopy([], { answer: 'y' })
+  equal(code, 0, out + err)
+  const [path = ''] = files()
+  ok(err.includes(path))
+  deepEqual(await readFile(path), topic.logs[0]?.batches.at(-1)?.bytes)
+  const { origin } = await openExport(path)
+  deepEqual([origin.topic, origin.topicId, origin.fromOffset, origin.toOffset], ['orders', topic.topicId, 3, 7])
+  for (const command of ['read', 'produce'])
+    deepEqual(globSync(new RegExp(`lockstep tail ${command} (\\S+)`).exec(out)?.[1] ?? ''), [path])
+  await fixture.pass(5000)
+  deepEqual(
+    [fixture.east.status('orders'), fixture.east.contents('orders')],
+    ['ACTIVE', fixture.west.contents('orders')],
+  )
+})
+
+test('history needs its flag, and transactions that cross the end of a range keep their outcome', async t => {
+  const common = [
+    inTransaction(0, 1, 1n),
+    inTransaction(1, 3, 2n),
+    marker(4, 2n, 'commit'),
+    marker(5, 1n, 'abort'),
+    inTransaction(6, 1, 1n),
+    marker(7, 1n, 'commit'),
+  ]
+  const { fixture, recopy, files, isKept } = await failedOver(t, common, [
+    inTransaction(8, 1, 3n),
+    marker(9, 3n, 'commit'),
+  ])
+  const log = fixture.west.cluster.topicNamed('orders')?.logs[0]
+  ok(log)
+  log.logStartOffset = 3
+  match((await recopy(['--dry-run'])).err, /Warning: .*--export-history/)
+  const refused = await recopy()
+  match(refused.err, /old records of orders .* Add --export-history/)
+  deepEqual([refused.code, files(), isKept()], [1, [], true])
+  const { code, out } = await recopy(['--export-history', '-o', 'json'])
+  const [history = '', stranded] = files()
+  deepEqual([code, JSON.parse(out)[0].exported_files], [0, [history, stranded]])
+  match(history, /history\/orders-/)
+  deepEqual(
+    [...batchesIn(await readFile(history))].map(batch => batch.baseOffset),
+    [0, 1, 4, 5],
+  )
+  // The other cluster has offset 3, which shares a batch with the history.
+  deepEqual([await committedOffsets(history), await committedOffsets(stranded)], [[1, 2], [8]])
+})
+
+test('an export takes several bounded reads, and passes offset gaps', async t => {
+  const large = (baseOffset: number) =>
+    buildBatch({ baseOffset, leaderEpoch: 0, records: [{ timestamp: 1n, key: null, value: Buffer.alloc(3_000_000) }] })
+  const { admin, topic, recopy, files } = await failedOver(t, undefined, [large(3), large(4), large(5)])
+  topic.logs[0]?.batches.splice(2, 1)
+  const read = (from_offset: number, to_offset: number) =>
+    admin.readBatches('twin', 'orders', { topic_id: topic.topicId, partition: 0, from_offset, to_offset })
+  equal((await read(3, 6)).next_offset, 4)
+  const gap = await read(4, 5)
+  deepEqual([gap.batches, gap.next_offset], ['', 5])
+  equal((await recopy()).code, 0)
+  deepEqual(await committedOffsets(files()[0]), [3, 5])
+})
+
+test('a read needs the permissions of a restore and of a consumer, the id of the topic, and a range in the log', async t => {
+  const { admin, topic, denied } = await failedOver(t)
+  const range = { topic_id: topic.topicId as string, partition: 0, from_offset: 3, to_offset: 7 }
+  const read = (change: Partial<typeof range> = {}) => admin.readBatches('twin', 'orders', { ...range, ...change })
+  for (const need of ['read topic', 'alter topic', 'alter cluster']) {
+    denied.add(need)
+    await rejects(read(), { status: 403 })
+    denied.clear()
+  }
+  await rejects(read({ topic_id: 'other' }), /no such topic with id other/)
+  await rejects(read({ partition: 1 }), /has no partition 1/)
+  await rejects(read({ to_offset: 3 }), /is empty/)
+  await rejects(read({ to_offset: 8 }), /high watermark is 7/)
+  await rejects(read({ from_offset: -1 }), { status: 400 })
+  equal((await read()).next_offset, 7)
+})
+
+test('an export that fails, is damaged, is interrupted or is overtaken leaves the topic', async t => {
+  const { fixture, directory, run, recopy, files, isKept } = await failedOver(t)
+  const { engine } = fixture.east
+  const expectFailure = async (running: ReturnType<typeof run>, message: RegExp, expectedCode = 1) => {
+    const { code, err } = await running
+    match(err, message)
+    deepEqual([code, files(), isKept()], [expectedCode, [], true])
+  }
+  const file = join(directory, 'a file')
+  await writeFile(file, '')
+  await expectFailure(run(['--recopy', '--export-dir', file]), /has failed, and no topic was changed: E/)
+
+  const handle = await open(file)
+  await handle.close()
+  const prototype: FileHandle = Object.getPrototypeOf(handle)
+  const { appendFile } = prototype
+  const withDisk = async (write: (bytes: Buffer) => Buffer, message: RegExp) => {
+    const { mock } = t.mock.method(prototype, 'appendFile', async function (this: FileHandle, bytes: Buffer) {
+      await appendFile.call(this, bytes.toString().startsWith('{') ? bytes : write(bytes))
+    })
+    await expectFailure(recopy(), message).finally(() => mock.restore())
+  }
+  await withDisk(() => {
+    throw new Error('ENOSPC: no space left on device')
+  }, /no topic was changed: ENOSPC/)
+  await withDisk(() => Buffer.alloc(0), /ends at offset 3, but the range ends at 7/)
+  await withDisk(bytes => Buffer.from(bytes).fill(1, 70, 71), /CRC/)
+  await withDisk(bytes => Buffer.from(bytes).fill(1, 12, 13), /differs from what was written/)
+
+  const { readBatches } = engine
+  const during = (effect: () => void) =>
+    Object.assign(engine, {
+      readBatches: (...request: Parameters<typeof readBatches>) => readBatches(...request).finally(effect),
+    })
+  const stop = new AbortController()
+  during(() => stop.abort())
+  await expectFailure(
+    recopy([], { interruptible: work => work(stop.signal) }),
+    /interrupted\. No topic was changed/,
+    130,
+  )
+
+  during(() => fixture.east.write('orders', batchAt(7, 1)))
+  const overtaken = await recopy()
+  match(overtaken.out, /offsets 3 to 7 of partition 0, and they are not exported/)
+  deepEqual([overtaken.code, files().length, isKept()], [1, 1, true])
+})
+
+for (const more of [[], ['--wait']])
+  test(`${['a recopy', ...more].join(' ')} that is interrupted before its intent says so, and can be repeated`, async t => {
+    const { fixture, recopy, isKept } = await failedOver(t)
+    const { east, west } = fixture
+    const { listMirrors } = east.engine
+    t.mock.method(east.engine, 'listMirrors', (...request: Parameters<typeof listMirrors>) => {
+      east.process.failNext('take over', undefined)
+      if (!isKept()) void fixture.pass(5000)
+      return listMirrors.apply(east.engine, request)
+    })
+    east.process.failNext('take over', new Error('the controller does not respond'))
+    const interrupted = await recopy(['--pattern', '.*', ...more])
+    equal(interrupted.code, 1)
+    match(interrupted.out + interrupted.err, /does not continue a recopy/)
+    match(interrupted.err, /Warning: The recopy of orders may not have been recorded.*repeat the command/s)
+    t.mock.restoreAll()
+    east.process.failNext('take over', undefined)
+    await fixture.pass(10_000)
+    ok(isKept())
+    const repeated = await recopy(['--pattern', '.*'])
+    deepEqual([repeated.code, /Warning/.test(repeated.err)], [0, false])
+    await fixture.pass(5000)
+    deepEqual([east.status('orders'), east.contents('orders')], ['ACTIVE', west.contents('orders')])
+    const needless = await recopy(['--pattern', '.*'])
+    deepEqual([needless.code, needless.err], [1, 'Error: 1 of 1 topic was refused\n'])
+    match(needless.out, /is ACTIVE, so restore is not allowed/)
+  })
+
+test('a recopy whose request fails says that it may have to be repeated', async t => {
+  const { fixture, recopy } = await failedOver(t)
+  const { engine } = fixture.east
+  const { alterMirrors } = engine
+  engine.alterMirrors = async (link, action, request) => {
+    if (request.validateOnly) return await alterMirrors(link, action, request)
+    throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is stopping' })
+  }
+  match((await recopy()).err, /Warning: The recopy of orders may not have been recorded.*\nError: .*is stopping/s)
+})

@@ -1,0 +1,80 @@
+/**
+ * Changes the retention of a mirror whose link does not sync it, in a cluster where the write fence overrides retention.
+ * Only the mirror's record holds these values until the topic is released. REST's routes of topic configs call it.
+ */
+import { messageOf } from '../../../core/errors.ts'
+import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
+import { linkError } from '../../api/errors.ts'
+import { copiedTopicConfigsOf } from '../../config/topic-rules.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { isFenced, isReleased } from '../../state/fenced-mirror.ts'
+import { withConfigs } from '../../state/mirror-topic-configs.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { withHistory } from '../../state/transition.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'clock'>
+
+const LONG_MAX = 2n ** 63n - 1n
+
+/** A transition may have read the values that it releases the topic with, so a later change would be lost. */
+const isSettled = (record: MirrorRecord): boolean =>
+  isFenced(record) && !record.stopping && ['ACTIVE', 'PAUSED', 'FAILED'].includes(record.state)
+
+function settledMirror({ desired, destination }: Context, topic: string): MirrorRecord | undefined {
+  const found = destination.topic(topic)
+  const record = found && [...desired.mirrorsOfTopic(found.topicId)].find(isSettled)
+  return record && !isReleased(destination.fence, record) ? record : undefined
+}
+
+/** Includes the keys that the link syncs. Only the link coordinator knows for sure whether it still does. */
+export const fencedRetentionKeys = (context: Context, topic: string): string[] =>
+  RETENTION_KEYS.filter(key => context.destination.fence?.overriddenConfigs.has(key) && settledMirror(context, topic))
+
+/** Null resets a key. */
+export async function alterOwnRetention(
+  context: Context,
+  topic: string,
+  changes: ReadonlyMap<string, string | null>,
+  { validateOnly }: { readonly validateOnly: boolean },
+): Promise<void> {
+  const requireOwn = (): MirrorRecord => {
+    const record = settledMirror(context, topic)
+    const link = record && context.desired.link(record.linkId)
+    if (!record || !link)
+      throw linkError('RETENTION_NOT_CHANGED', { topic, reason: 'the mirror is changing its state' })
+    const key = [...changes.keys()].find(each => copiedTopicConfigsOf(link.configs).has(each))
+    if (key !== undefined) throw linkError('TOPIC_CONFIG_SYNCED', { key, link: link.name })
+    return record
+  }
+  const record = requireOwn()
+  for (const [key, value] of changes)
+    if (value !== null && !(/^(-1|\d+)$/.test(value) && BigInt(value) <= LONG_MAX))
+      throw linkError('RETENTION_INVALID', { key, value, reason: 'it must be a whole number, or -1 for no limit' })
+  await requireAccepted(context, record, changes)
+  if (validateOnly) return
+  const reason = [...changes].map(([key, value]) => `${key}=${value ?? '(default)'}`).join(', ')
+  await context.changes.update(record, now => {
+    requireOwn()
+    const changed = withConfigs(now, [...changes])
+    return withHistory(changed, { event: 'retention-changed', reason, timeMs: context.clock.nowMs() })
+  })
+}
+
+/** The destination's policy sees these values only at the release, and would then leave the topic with others. */
+async function requireAccepted(
+  { destination }: Context,
+  record: MirrorRecord,
+  changes: ReadonlyMap<string, string | null>,
+): Promise<void> {
+  const check = async ({ topicId, trueConfigs }: MirrorRecord) =>
+    (await destination.fence?.releases.check(topicId, trueConfigs))?.refused ?? []
+  const refused = await check(withConfigs(record, [...changes])).catch(error => {
+    throw linkError('RETENTION_NOT_CHANGED', { topic: record.mirrorTopic, reason: messageOf(error) })
+  })
+  // The mirror's health shows the result of the last check.
+  await check(record).catch(() => {})
+  const first = refused.find(({ key }) => changes.has(key))
+  if (!first) return
+  const reason = `the destination refuses it (${first.reason})`
+  throw linkError('RETENTION_INVALID', { key: first.key, value: first.wanted, reason })
+}

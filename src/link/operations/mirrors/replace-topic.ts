@@ -1,0 +1,84 @@
+/**
+ * Replaces a fenced topic by a new mirror, for a restore that cannot truncate. The intent of the creation names the
+ * topic to delete. From then on the topic's record cannot change, so no failover can make the topic writable again.
+ */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import { linkError } from '../../api/errors.ts'
+import { copiedTopicConfigs } from '../../config/topic-rules.ts'
+import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import { takeoverOf } from '../../state/abilities.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
+import { mirrorCreationStateRecord } from '../../state/records/record-codec.ts'
+import type { RestorePlan } from '../restore/plan-restore.ts'
+import { planMirror } from './plan-mirror.ts'
+
+type Context = Pick<
+  OperationContext,
+  'desired' | 'changes' | 'operations' | 'destination' | 'admin' | 'topicConfigs' | 'clock' | 'logger' | 'runtime'
+>
+
+/** These name brokers, and only last for a reassignment. */
+const isThrottle = (key: string): boolean => key.endsWith('.throttled.replicas')
+
+/** Resolves when the intent is durable. The reconciler then deletes the topic and creates the mirror. */
+export async function recordReplacement(context: Context, id: MirrorId, plan: RestorePlan): Promise<void> {
+  const { desired, changes, operations, topicConfigs } = context
+  const { linkId, mirrorTopic } = id
+  const { topicId } = plan.topic
+  const link = desired.link(linkId)
+  if (!link) throw linkError('LINK_NOT_FOUND', { link: linkId })
+  const { runtime, source, status } = requireRunning(context, linkId)
+  // The new mirror keeps the configs that the link does not sync, such as min.insync.replicas.
+  const synced = copiedTopicConfigs(runtime.configs)
+  const configs = new Map<string, string>()
+  for (const key of [...takeoverOf(context).configKeysOf(topicId), ...changes.current(id).trueConfigs.keys()]) {
+    const { overridden, value = null } = topicConfigs.of(topicId, key) ?? {}
+    if (overridden && value !== null && !synced.has(key) && !isThrottle(key)) configs.set(key, value)
+  }
+  const request = { sourceTopicName: mirrorTopic, mirrorTopicName: undefined, replicationFactor: undefined, configs }
+  const { creation } = await planMirror(
+    context,
+    { link, configs: runtime.configs, source, status, mirrorTopic },
+    request,
+  )
+  if (creation.sourceTopicId !== plan.sourceTopic.topicId)
+    throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: mirrorTopic, link: link.name })
+  const intent: MirrorCreationRecord = {
+    ...creation,
+    // The link's start offset could leave out history that the deleted topic had.
+    startOffsets: creation.startOffsets.map((_, partition) => plan.partitions[partition]?.remote.earliest ?? 0),
+    replaces: { topicId, endOffsets: plan.partitions.map(({ endOffset }) => endOffset) },
+  }
+  const isWanted = (): boolean => {
+    const { state, restore, reversal } = changes.current({ ...id, topicId })
+    const isCancelled = (restore?.givenUp ?? reversal?.givenUp) !== undefined
+    return state === 'PENDING_SETUP_FOR_RESTORE' && !isCancelled && desired.link(linkId)?.deletingSinceMs === undefined
+  }
+  const isRecorded = await operations.runShared(linkQueue(linkId), () =>
+    changes.accept(id, mirrorCreationStateRecord(intent), isWanted),
+  )
+  if (!isRecorded) throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason: 'the restore was cancelled' })
+}
+
+/** Resolves to false, and deletes nothing, if the topic has changed since its records were exported. */
+export async function deleteReplaced(
+  context: Pick<Context, 'destination' | 'admin' | 'logger'>,
+  creation: MirrorCreationRecord,
+): Promise<boolean> {
+  const { destination, logger } = context
+  if (!creation.replaces) return true
+  await destination.refreshTopics()
+  const { topicId, endOffsets: recordedEnds } = creation.replaces
+  const topic = destination.topicById(topicId)
+  if (!topic) return true
+  const presentEnds = await mapAll([...Array(topic.partitions).keys()], async partition => {
+    const log = await destination.openLog(topicId, partition)
+    return (await log.refresh()).logEndOffset
+  })
+  if (String(presentEnds) !== String(recordedEnds)) return false
+  await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
+  logger.warn('deleted a diverged topic, to mirror it again', { topic: topic.name, endOffsets: recordedEnds })
+  return true
+}

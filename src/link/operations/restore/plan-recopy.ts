@@ -1,0 +1,96 @@
+/**
+ * Plans the replacement of a topic by a new mirror. A restore needs that if the logs have diverged and either cluster is
+ * in client mode: a client cannot truncate, and its copy has other batches and no transaction markers.
+ */
+
+import { mapAll } from '../../../core/bounded-work.ts'
+import type { Clock } from '../../../core/clock.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
+import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
+import type { SourceCluster } from '../../ports/index.ts'
+import type { TruncationRecord } from '../../state/records/mirror-record.ts'
+
+export interface ComparedPartition extends TruncationRecord {
+  readonly logStartOffset: number
+  readonly remote: SourceBounds
+}
+
+export interface RecopySubject {
+  readonly topic: string
+  readonly topicId: Uuid
+  readonly source: Pick<SourceCluster, 'readBatches'>
+  /** The link's rate limit, if it has one. */
+  readonly bytesPerSecondMax: number | undefined
+  readonly clock: Clock
+}
+
+const SAMPLED_PARTITIONS = 4
+const SAMPLE_BYTES = 4 * 1024 * 1024
+
+export async function planRecopy(
+  subject: RecopySubject,
+  partitions: readonly ComparedPartition[],
+): Promise<RecopyView> {
+  return { topicId: subject.topicId, ...(await estimate(subject, partitions)), ranges: partitions.flatMap(rangesOf) }
+}
+
+/** What the deletion of the topic removes, and the remote cluster does not have. */
+function rangesOf({ partition, logStartOffset, offset, endOffset, messages, remote }: ComparedPartition) {
+  const history = { partition, kind: 'history', fromOffset: logStartOffset } as const
+  const historyEnd = Math.min(offset, remote.earliest)
+  return [
+    ...(logStartOffset < historyEnd ? [{ ...history, toOffset: historyEnd }] : []),
+    ...(messages > 0 ? [{ partition, kind: 'stranded', fromOffset: offset, toOffset: endOffset } as const] : []),
+  ]
+}
+
+/** Reads from the middle of the largest partitions, and extrapolates from the size and the duration of these reads. */
+async function estimate(
+  { topic, source, bytesPerSecondMax = Number.POSITIVE_INFINITY, clock }: RecopySubject,
+  partitions: readonly ComparedPartition[],
+): Promise<Pick<RecopyView, 'bytes' | 'seconds'>> {
+  const lengthOf = ({ remote }: ComparedPartition): number => remote.latest - remote.earliest
+  const filled = partitions.filter(one => lengthOf(one) > 0).toSorted((a, b) => lengthOf(b) - lengthOf(a))
+  if (filled.length === 0) return { bytes: 0, seconds: 0 }
+  const startMs = clock.monotonicMs()
+  const samples = await mapAll(filled.slice(0, SAMPLED_PARTITIONS), async one => {
+    const offset = one.remote.earliest + Math.floor(lengthOf(one) / 2)
+    const batches = [...batchesIn(await source.readBatches(topic, one.partition, { offset, maxBytes: SAMPLE_BYTES }))]
+    const from = Math.min(offset, batches[0]?.baseOffset ?? offset)
+    return {
+      bytes: total(batches.map(batch => batch.sizeBytes)),
+      offsets: (batches.at(-1)?.lastOffset ?? from) + 1 - from,
+    }
+  })
+  const read = total(samples.map(sample => sample.bytes))
+  if (read === 0) return { bytes: null, seconds: null }
+  const bytes = Math.round((read / total(samples.map(sample => sample.offsets))) * total(filled.map(lengthOf)))
+  const bytesPerSecond = Math.min(bytesPerSecondMax, (1000 * read) / Math.max(1, clock.monotonicMs() - startMs))
+  return { bytes, seconds: Math.ceil(bytes / bytesPerSecond) }
+}
+
+const total = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+
+/** Why the topic must not be deleted yet. Undefined if the operator has exported all that only this cluster has. */
+export function missingExport({ topicId, ranges }: RecopyView, exported: readonly ExportedRange[]): string | undefined {
+  const ofTopic = Map.groupBy(
+    exported.filter(range => range.topicId === topicId),
+    range => range.partition,
+  )
+  const missing = ranges.find(
+    ({ partition, fromOffset, toOffset }) =>
+      !ofTopic.get(partition)?.some(range => range.fromOffset <= fromOffset && toOffset <= range.toOffset),
+  )
+  if (!missing) return undefined
+  const { partition, kind, fromOffset, toOffset } = missing
+  const remedy =
+    kind === 'history'
+      ? 'Repeat the command with --export-history'
+      : 'Stop its producers on this cluster, and repeat the command with --export-dir'
+  return (
+    `the remote cluster does not have offsets ${fromOffset} to ${toOffset - 1} of partition ${partition}, and they ` +
+    `are not exported. ${remedy}`
+  )
+}

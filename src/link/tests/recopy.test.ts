@@ -1,0 +1,201 @@
+/** Restores that cannot truncate: a topic resumes at its end, or is replaced by a new mirror after an export. */
+
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { ZERO_UUID } from '../../core/uuid.ts'
+import { textsOf } from '../../core/warnings.ts'
+import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { PeerFixture } from '../fakes/peer-clusters.ts'
+import { responded, runAction } from '../fakes/reversed-peers.ts'
+
+/** East cannot truncate. West has mirrored its first three records, has been failed over, and has two of its own. */
+async function failedOver(t?: TestContext, stranded = 4): Promise<PeerFixture> {
+  const fixture = new PeerFixture()
+  t?.after(() => fixture.stop())
+  const { east, west } = fixture
+  east.cluster.canTruncate = false
+  await fixture.start()
+  east.cluster.defaultConfigs.set('min.insync.replicas', '1')
+  east.cluster.addTopic('orders', 1)
+  east.cluster.alterConfigs(
+    east.cluster.topicNamed('orders')?.topicId ?? ZERO_UUID,
+    new Map([['min.insync.replicas', '2']]),
+  )
+  east.write('orders', batchAt(0, 3))
+  await west.engine.createMirror('twin', mirrorRequest('orders'))
+  await fixture.pass(1000)
+  await runAction(west, 'failover')
+  await fixture.pass(500)
+  if (stranded > 0) east.write('orders', batchAt(3, stranded, { timeMs: 2000 }))
+  west.write('orders', batchAt(3, 2, { timeMs: 3000 }))
+  return fixture
+}
+
+const restore = (fixture: PeerFixture, options: Parameters<typeof runAction>[2] = {}) =>
+  responded(fixture, runAction(fixture.east, 'truncate-and-restore', options))
+
+const exportOf = (row: AlterMirrorRow | undefined) => {
+  ok(row?.recopy, row?.errorMessage ?? 'no recopy')
+  const { topicId, ranges } = row.recopy
+  return ranges.map(({ kind: _, ...range }) => ({ topicId, ...range }))
+}
+const idOf = ({ east }: PeerFixture) => east.cluster.topicNamed('orders')?.topicId
+
+test('a topic that ends at the common offset resumes there, also with the option to recopy', async t => {
+  const fixture = await failedOver(t, 0)
+  const topicId = idOf(fixture)
+  const row = await restore(fixture, { recopy: true })
+  await fixture.pass(2000)
+  deepEqual([row?.errorMessage, row?.recopy, idOf(fixture)], [null, undefined, topicId])
+  deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
+})
+
+test('both clusters list a topic whose mirroring has ended, until one of them mirrors it again', async t => {
+  const fixture = await failedOver(t, 0)
+  const ended = async () => {
+    const found = await Promise.all([fixture.east, fixture.west].map(({ engine }) => engine.topics.list('twin')))
+    return found.map(topics => topics.find(topic => topic.sourceTopicName === 'orders')?.mirroringEnded)
+  }
+  await fixture.pass(30_000, 3000)
+  deepEqual(await ended(), [true, true])
+  await restore(fixture)
+  await fixture.pass(30_000, 3000)
+  deepEqual(await ended(), [undefined, undefined])
+})
+
+test('a diverged topic is refused without the option, without an export, and if it has grown since', async t => {
+  const fixture = await failedOver(t)
+  const { east } = fixture
+  match((await restore(fixture))?.errorMessage ?? '', /ends at offset 7, but the clusters agree only below offset 3/)
+  const preview = await restore(fixture, { recopy: true, validateOnly: true })
+  deepEqual(preview?.recopy?.ranges, [{ partition: 0, kind: 'stranded', fromOffset: 3, toOffset: 7 }])
+  ok(Number(preview?.recopy?.bytes) > 0)
+  match(
+    (await restore(fixture, { recopy: true }))?.errorMessage ?? '',
+    /offsets 3 to 6 of partition 0, and they are not/,
+  )
+  const exported = exportOf(preview)
+  const ofOther = exported.map(range => ({
+    ...range,
+    topicId: fixture.west.cluster.topicNamed('orders')?.topicId ?? range.topicId,
+  }))
+  match((await restore(fixture, { recopy: true, exported: ofOther }))?.errorMessage ?? '', /not exported/)
+  east.write('orders', batchAt(7, 1))
+  match((await restore(fixture, { recopy: true, exported }))?.errorMessage ?? '', /offsets 3 to 7/)
+  deepEqual([east.isWritable('orders'), east.end('orders'), idOf(fixture)], [true, 8, preview?.recopy?.topicId])
+})
+
+test('history that the new primary lacks must be exported too', async t => {
+  const fixture = await failedOver(t)
+  const log = fixture.west.cluster.topicNamed('orders')?.logs[0]
+  ok(log)
+  log.logStartOffset = 2
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+  deepEqual(
+    exported.map(range => [range.fromOffset, range.toOffset]),
+    [
+      [0, 2],
+      [3, 7],
+    ],
+  )
+  const refused = await restore(fixture, { recopy: true, exported: exported.slice(1) })
+  match(refused?.errorMessage ?? '', /offsets 0 to 1 .*--export-history/)
+  equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+})
+
+test('a recopy names the offsets of the groups that the link does not sync', async t => {
+  const fixture = await failedOver(t)
+  fixture.east.cluster.commit('audit', [{ topic: 'orders', partition: 0, offset: 2, metadata: '' }])
+  const row = await restore(fixture, { recopy: true, validateOnly: true })
+  match(String(textsOf(row?.warnings ?? [])), /lose their offsets with the topic: "audit" \(partition 0 at 2\)/)
+})
+
+test('a restore warns of history that the mirror will delete', async t => {
+  const fixture = await failedOver(t, 0)
+  const log = fixture.west.cluster.topicNamed('orders')?.logs[0]
+  ok(log)
+  log.logStartOffset = 2
+  const row = await restore(fixture, { validateOnly: true })
+  match(String(textsOf(row?.warnings ?? [])), /Only this cluster has the records of partition 0 below offset 2/)
+})
+
+test("the stranded range begins with a transaction that the peer's failover has aborted, however long ago", async t => {
+  const fixture = new PeerFixture()
+  t.after(() => fixture.stop())
+  const { east, west } = fixture
+  const open = east.cluster.destination.bind(east.cluster)
+  east.cluster.destination = process => {
+    const destination = open(process)
+    return { ...destination, appender: { ...destination.appender, comparison: 'record', truncate: undefined } }
+  }
+  await fixture.start()
+  east.cluster.addTopic('orders', 1)
+  east.write('orders', batchAt(0, 3))
+  east.write('orders', batchAt(3, 2, { producerId: 7n, transactional: true }))
+  east.write('orders', batchAt(5, 10_100))
+  await west.engine.createMirror('twin', mirrorRequest('orders'))
+  await fixture.pass(1000)
+  await runAction(west, 'failover')
+  await fixture.pass(500)
+  const marker = { type: 'commit', offset: 10_105, producerId: 7n, producerEpoch: 0, coordinatorEpoch: 0 } as const
+  east.write('orders', buildEndMarker({ ...marker, leaderEpoch: 0, timestamp: 1n }))
+  const row = await restore(fixture, { recopy: true, validateOnly: true })
+  deepEqual(row?.recopy?.ranges, [{ partition: 0, kind: 'stranded', fromOffset: 3, toOffset: 10_106 }])
+})
+
+test('a stranded marker needs a new copy, but no export', async t => {
+  const fixture = await failedOver(t, 0)
+  const marker = { type: 'abort', offset: 3, producerId: 7n, producerEpoch: 0, coordinatorEpoch: 0 } as const
+  fixture.east.write('orders', buildEndMarker({ ...marker, leaderEpoch: 0, timestamp: 1n }))
+  equal((await restore(fixture))?.errorName, 'MIRROR_NEEDS_RECOPY')
+  deepEqual((await restore(fixture, { recopy: true }))?.recopy?.ranges, [])
+})
+
+test('a failover is refused once the replacement is recorded, and a later write keeps the topic', async t => {
+  const fixture = await failedOver(t)
+  const { east } = fixture
+  const topicId = idOf(fixture)
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+  const { deleteTopic } = east.cluster
+  east.cluster.deleteTopic = () => {
+    throw new Error('the controller does not respond')
+  }
+  equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+  match((await responded(fixture, runAction(east, 'failover')))?.errorMessage ?? '', /being replaced/)
+  equal(east.isWritable('orders'), false)
+  east.cluster.topicNamed('orders')?.logs[0]?.append(batchAt(7, 1))
+  east.cluster.deleteTopic = deleteTopic
+  await fixture.pass(30_000, 3000)
+  deepEqual([idOf(fixture), east.end('orders'), east.isWritable('orders')], [topicId, 8, true])
+})
+
+test('a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
+  const reached: string[] = []
+  for (const side of ['before', 'after'] as const)
+    for (let at = 0; ; at++) {
+      const fixture = await failedOver()
+      const { east, west } = fixture
+      const topicId = idOf(fixture)
+      const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+      east.process.planCrash({ at, side })
+      const response = runAction(east, 'truncate-and-restore', { recopy: true, exported }).catch(() => {})
+      await fixture.pass(2000)
+      await response
+      const { killed, effects } = east.process
+      const killedAt = `${side} ${at}: ${effects.at(-1)}`
+      await east.start()
+      await fixture.pass(16_000, 4000)
+      if (idOf(fixture) === topicId) deepEqual([east.isWritable('orders'), east.end('orders')], [true, 7], killedAt)
+      else {
+        deepEqual([east.status('orders'), east.contents('orders')], ['ACTIVE', west.contents('orders')], killedAt)
+        equal(east.cluster.topicNamed('orders')?.configs.get('min.insync.replicas'), '2', killedAt)
+      }
+      await fixture.stop()
+      if (!killed) break
+      reached.push(`${side}: ${effects.at(-1)}`)
+    }
+  for (const effect of ['append state', 'take over', 'delete topic', 'create topic'])
+    for (const side of ['before', 'after']) ok(reached.includes(`${side}: ${effect}`), `${side}: ${effect}`)
+})

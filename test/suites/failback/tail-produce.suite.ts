@@ -1,0 +1,67 @@
+/** `lockstep tail produce` against a standalone node, whose log is read from its disk. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { after, before } from 'node:test'
+import { Partitioners } from 'kafkajs'
+import { isControl } from '../../../src/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
+import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
+import { freePorts } from '../../support/free-port.ts'
+import { HoldingProxy } from '../../support/hostile/holding-proxy.ts'
+import { LockstepNode } from '../../support/lockstep-process.ts'
+import { Opened } from '../../support/opened.ts'
+import { administer } from '../../support/scenarios/peers-fixture.ts'
+import { type ReadRecord, type TailSite, TIME_MS, tailProduceTests } from '../../support/scenarios/tail-produce.ts'
+
+const opened = new Opened()
+let site: TailSite
+
+before(async () => {
+  const [port = 0] = await freePorts(1)
+  const bootstrap = `127.0.0.1:${port}`
+  const node = await opened.add(
+    LockstepNode.start({ properties: { 'advertised.listeners': `PLAINTEXT://${bootstrap}` } }),
+  )
+  site = {
+    bootstrap,
+    proxy: await opened.add(HoldingProxy.start(port, Number(node.bootstrap.split(':').at(-1)))),
+    exportDirectory: join(node.dataDirectory, 'exports'),
+    createTopic(topic, configs = {}) {
+      const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }))
+      return administer({ node }, admin => admin.createTopics({ topics: [{ topic, numPartitions: 2, configEntries }] }))
+    },
+    async write(topic, values) {
+      const producer = retryingKafkaJs(bootstrap).producer({ createPartitioner: Partitioners.DefaultPartitioner })
+      const messages = values.map((value, at) => ({ partition: 0, key: value, value, timestamp: `${TIME_MS + at}` }))
+      await producer.connect()
+      await producer.send({ topic, messages }).finally(() => producer.disconnect())
+    },
+    deleteAllRecords: topic =>
+      administer({ node }, async admin => {
+        // KafkaJS deletes only with the metadata that this call loads.
+        await admin.fetchTopicOffsets(topic)
+        await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '-1' }] })
+      }),
+    read: (topic, partition = 0) => readFromDisk(node, topic, partition),
+  }
+})
+
+after(() => opened.close())
+
+async function readFromDisk(node: LockstepNode, topic: string, partition: number): Promise<ReadRecord[]> {
+  const offsets = await administer({ node }, admin => admin.fetchTopicOffsets(topic))
+  const start = Number(offsets.find(found => found.partition === partition)?.low)
+  const path = join(node.dataDirectory, `${topic}-${partition}`, `${'0'.repeat(20)}.log`)
+  const log = await readFile(path).catch(error => (error.code === 'ENOENT' ? Buffer.alloc(0) : Promise.reject(error)))
+  return [...batchesIn(log)]
+    .flatMap(header => (isControl(header) || header.lastOffset < start ? [] : recordsOf(log, header)))
+    .map(({ timestamp, key, value, headers }) => ({
+      timestamp: Number(timestamp),
+      key: key?.toString() ?? null,
+      value: value?.toString() ?? null,
+      headers: headers.map(header => [header.key, header.value?.toString() ?? null] as const),
+    }))
+}
+
+tailProduceTests(() => site)
