@@ -73,7 +73,10 @@ async function useToken({ mode, here, mirror, bob }: AccessSite): Promise<void> 
   // The broker learns of the token after the controller has responded.
   if (mode === 'client')
     await eventually(() => rejects(bob.side.produce(mirror, { ...ONE_RECORD, properties }), /TopicAuthorization/), WAIT)
-  const expired = await send(broker => broker.send(ExpireDelegationTokenApi, { hmac, expiryTimePeriodMs: -1n }))
-  strictEqual(expired.errorCode, 0)
+  // The controller too looks the token up in a cache that it fills after its response.
+  await eventually(async () => {
+    const expired = await send(broker => broker.send(ExpireDelegationTokenApi, { hmac, expiryTimePeriodMs: -1n }))
+    strictEqual(expired.errorCode, 0)
+  }, WAIT)
   deepStrictEqual((await here.describe(mirror)).partitions, before)
 }
