@@ -95,13 +95,13 @@ export class ClientTakeover implements Takeover, Adoption, LeadershipTransfer {
   async refusal(topicId: Uuid): Promise<string | undefined> {
     const { cache, fence, missingAccess } = this.#options
     const topic = cache.requireTopic(topicId)
-    const [blocker] = await Promise.all([
+    const [blocker, unreadable] = await Promise.all([
       this.#clusterChecks.call(undefined),
+      cache.configs.loadOrReason(topic),
       cache.topics.refresh(topic.name),
-      cache.configs.load(topic),
     ])
     const [[missing], refusedConfig] = await Promise.all([missingAccess(topic.name), fence.configs.refusal(topic)])
-    return blocker ?? missing ?? refusedConfig
+    return blocker ?? missing ?? unreadable ?? refusedConfig
   }
 
   async stage(topicId: Uuid): Promise<string | undefined> {

@@ -108,7 +108,10 @@ export interface Destination {
   readonly fillers?: Fillers | undefined
   /** Learns of topics that clients have deleted or created, unless the node learns that at once. Never rejects. */
   refreshTopics(): Promise<void>
-  /** Learns of changes that other administrators have made to a topic's configs. Concurrent calls share a request. */
+  /**
+   * Learns of changes that other administrators have made to a topic's configs. Rejects if the configs cannot be read.
+   * Concurrent calls share a request.
+   */
   refreshTopicConfigs(topicId: Uuid): Promise<void>
   /** What lowers the health now: the conditions of the whole cluster, and with `mirror` also those of that topic. */
   conditions(mirror?: MirrorRef): readonly Condition[]

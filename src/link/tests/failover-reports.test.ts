@@ -74,6 +74,22 @@ for (const validateOnly of [true, false])
     await fixture.engine.stop()
   })
 
+test('a failover that keeps retention overrides both limits if it cannot read them', async () => {
+  const fixture = await mirroring()
+  const { cluster } = fixture
+  const topic = cluster.topicNamed('orders')
+  ok(topic)
+  cluster.alterConfigs(topic.topicId, new Map([['retention.ms', '-1']]))
+  cluster.onConfigRefresh = topicId => {
+    cluster.alterConfigs(topicId, new Map([['retention.ms', '1000']]))
+    throw new Error('DescribeConfigs failed')
+  }
+  equal((await failOver(fixture, { validateOnly: true })).retentionBytesAtRisk, undefined)
+  await failOver(fixture, { keepRetention: true })
+  deepEqual(Object.fromEntries(overrides(fixture)), { 'retention.ms': '-1', 'retention.bytes': '-1' })
+  await fixture.engine.stop()
+})
+
 test('the link may ask for it, and a request may ask for the opposite', async () => {
   const fixture = await mirroring({ 'mirror.keep.retention.on.failover': 'true' })
   equal((await failOver(fixture, { validateOnly: true })).retentionBytesAtRisk, 0)

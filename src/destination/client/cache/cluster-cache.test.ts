@@ -1,6 +1,6 @@
 /** What the polled cache shows while brokers lag, refuse or lose responses, and what it costs. */
 
-import { deepEqual, equal, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../../../core/clock.ts'
 import { conditionOf } from '../../../link/ports/index.ts'
@@ -80,6 +80,78 @@ test("a refresh shows another administrator's config before the next poll", asyn
   equal(destination.topicConfig(topicId, 'segment.ms')?.overridden, false)
   await destination.refreshTopicConfigs(topicId)
   equal(destination.topicConfig(topicId, 'segment.ms')?.value, '5000')
+})
+
+for (const [errorCode, reason] of [
+  [ErrorCode.TOPIC_AUTHORIZATION_FAILED, /lacks DESCRIBE_CONFIGS on the topic orders; grant it/],
+  [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, /DescribeConfigs for topic orders failed: UNKNOWN_TOPIC_OR_PARTITION/],
+] as const)
+  test(`a refresh rejects with error ${errorCode} of its topic, which does not block the release`, async t => {
+    const bench = await ClientBench.start(t)
+    const destination = await bench.open()
+    const [topicId, otherId] = [await createMirror(destination, 'orders'), await createMirror(destination, 'other')]
+    bench.interceptions.set(DescribeConfigsApi.key, (response: DescribeConfigsResponse) => ({
+      ...response,
+      results: response.results.map(each => (each.resourceName === 'orders' ? { ...each, errorCode } : each)),
+    }))
+    await Promise.all([
+      rejects(destination.refreshTopicConfigs(topicId), reason),
+      destination.refreshTopicConfigs(otherId),
+    ])
+    await release(destination, topicId)
+    bench.interceptions.clear()
+    await destination.refreshTopicConfigs(topicId)
+    equal(destination.topicConfig(topicId, 'retention.ms')?.overridden, false)
+  })
+
+/** Holds the response to the next DescribeConfigs request. */
+function holdNextConfigs(bench: ClientBench) {
+  const [arrived, resume] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  bench.interceptions.set(DescribeConfigsApi.key, () => {
+    bench.interceptions.clear()
+    arrived.resolve()
+    return resume.promise
+  })
+  return { arrived: arrived.promise, resume: resume.resolve }
+}
+
+for (const first of ['poll', 'refresh'])
+  test(`a refresh prevails over a poll that began earlier, if the ${first} ends first`, async t => {
+    const bench = await ClientBench.start(t)
+    const [destination, other] = [await bench.open(), await bench.open()]
+    const topicId = await createMirror(destination, 'orders')
+    await other.poll()
+    const ofPoll = holdNextConfigs(bench)
+    const poll = destination.poll()
+    await ofPoll.arrived
+    await other.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']]))
+    const ofRefresh = holdNextConfigs(bench)
+    const refresh = destination.refreshTopicConfigs(topicId)
+    await ofRefresh.arrived
+    const reads = [[ofPoll, poll] as const, [ofRefresh, refresh] as const]
+    for (const [held, read] of first === 'poll' ? reads : reads.reverse()) {
+      held.resume()
+      await read
+    }
+    equal(destination.topicConfig(topicId, 'segment.ms')?.value, '5000')
+  })
+
+test("a refresh that overlaps this node's change shows that change and another administrator's", async t => {
+  const bench = await ClientBench.start(t)
+  const [destination, other] = [await bench.open(), await bench.open()]
+  const topicId = await createMirror(destination, 'orders')
+  await other.poll()
+  await other.alterTopicConfigs(topicId, new Map([['segment.ms', '5000']]))
+  const held = holdNextConfigs(bench)
+  const refresh = destination.refreshTopicConfigs(topicId)
+  await held.arrived
+  await destination.alterTopicConfigs(topicId, new Map([['segment.bytes', '2000000']]))
+  held.resume()
+  await refresh
+  deepEqual(
+    ['segment.ms', 'segment.bytes'].map(key => destination.topicConfig(topicId, key)?.value),
+    ['5000', '2000000'],
+  )
 })
 
 test('a creation whose response was lost has an unknown outcome, and stays fenced', async t => {

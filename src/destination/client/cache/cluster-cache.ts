@@ -108,7 +108,7 @@ export class ClusterCache {
   /** Reads a topic's leaders, and its configs if they are unknown, without waiting for the next poll. */
   async refresh(topicId: Uuid): Promise<void> {
     const topic = this.requireTopic(topicId)
-    await Promise.all([this.topics.refresh(topic.name), this.configs.of(topicId) ?? this.configs.load(topic)])
+    await Promise.all([this.topics.refresh(topic.name), this.configs.loadUnknown(topic)])
   }
 
   defaultConfig(key: string): string | null | undefined {

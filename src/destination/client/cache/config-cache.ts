@@ -10,8 +10,8 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { DestinationTopic } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import { ConfigSource } from '../../../metadata/config-resolution.ts'
-import { explained } from '../../../metadata/missing-permission.ts'
-import { ErrorCode } from '../../../protocol/errors.ts'
+import { explained, isRefusal, missingPermission } from '../../../metadata/missing-permission.ts'
+import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import { requireSuccess } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
 import { type ConfigChanges, configAlterations } from './admin-requests.ts'
@@ -20,7 +20,28 @@ import type { Propagation } from './propagation.ts'
 type Topic = Pick<DestinationTopic, 'name' | 'topicId'>
 type Overrides = ReadonlyMap<string, string>
 
+/** Orders the reads and this node's changes of one topic. The numbers are ticks of the cache. */
+interface Order {
+  /** When the read began whose result is cached. */
+  readAt: number
+  /** When the last change ended. */
+  changedAt: number
+  /** The changes in flight. They never reject. */
+  readonly changes: Set<Promise<void>>
+}
+
 const TOPICS_PER_REQUEST = 250
+
+class ConfigsUnreadable extends Error {
+  constructor(name: string, errorCode: number) {
+    super(
+      isRefusal(errorCode)
+        ? missingPermission({ operation: 'DESCRIBE_CONFIGS', resource: 'TOPIC', name })
+        : `DescribeConfigs for topic ${name} failed: ${errorName(errorCode)}`,
+    )
+    this.name = 'ConfigsUnreadable'
+  }
+}
 
 export class ConfigCache {
   readonly #propagation: Propagation
@@ -29,13 +50,11 @@ export class ConfigCache {
   readonly #describeAt: BrokerCall<{ name: string; keys: string[] }, Overrides>
   /** In the order of their last poll. The value is undefined if the principal may not describe the configs. */
   readonly #overrides = new Map<Uuid, Overrides | undefined>()
-  /** The number of this node's changes in flight, by topic. */
-  readonly #changing = new Map<Uuid, number>()
+  readonly #orders = new Map<Uuid, Order>()
+  #ticks = 0
   /** The topics whose overrides a read has found changed since the last poll. */
   readonly #changed = new Set<Uuid>()
-  readonly #loads = new Batcher<Topic, Topic>(topics => this.#read(topics).then(() => topics), {
-    itemsMax: TOPICS_PER_REQUEST,
-  })
+  readonly #loads = new Batcher<Topic, number>(topics => this.#read(topics), { itemsMax: TOPICS_PER_REQUEST })
 
   constructor(client: KafkaClient, propagation: Propagation, underLease: SendChange) {
     this.#propagation = propagation
@@ -59,12 +78,15 @@ export class ConfigCache {
 
   created(topicId: Uuid, overrides: Overrides): void {
     this.#overrides.set(topicId, overrides)
+    this.#orderOf(topicId).changedAt = ++this.#ticks
   }
 
   /** `topics` are all that exist. Resolves to those whose overrides have changed. */
   async poll(topics: readonly Topic[]): Promise<Uuid[]> {
     const byId = new Map(topics.map(topic => [topic.topicId, topic]))
     for (const topicId of this.#overrides.keys()) if (!byId.has(topicId)) this.#overrides.delete(topicId)
+    for (const [topicId, { changes }] of this.#orders)
+      if (!byId.has(topicId) && changes.size === 0) this.#orders.delete(topicId)
     const oldest = [...this.#overrides.keys().take(TOPICS_PER_REQUEST)].flatMap(topicId => byId.get(topicId) ?? [])
     const due = [...topics.filter(({ topicId }) => !this.#overrides.has(topicId)), ...oldest]
     for (const chunk of chunksOf(due, { sizeMax: TOPICS_PER_REQUEST, sizeOf: () => 1 })) await this.#read(chunk)
@@ -73,26 +95,57 @@ export class ConfigCache {
     return changed
   }
 
-  /** Concurrent calls share a request. */
-  load(topic: Topic): Promise<unknown> {
-    return this.#loads.call(topic)
+  /**
+   * Resolves once the cache has the result of a read that began after this call. Rejects with ConfigsUnreadable if the
+   * broker returns an error for the topic. Concurrent calls share a request.
+   */
+  async load(topic: Topic): Promise<void> {
+    const calledAt = ++this.#ticks
+    while (this.#orderOf(topic.topicId).readAt < calledAt) {
+      await Promise.all(this.#orderOf(topic.topicId).changes)
+      const errorCode = await this.#loads.call(topic)
+      if (errorCode !== ErrorCode.NONE) throw new ConfigsUnreadable(topic.name, errorCode)
+    }
   }
 
-  async #read(topics: readonly Topic[]): Promise<void> {
-    const before = topics.map(({ topicId }) => this.#overrides.get(topicId))
+  /** As `load`, but resolves to the reason if the broker returns an error for the topic. */
+  loadOrReason(topic: Topic): Promise<string | undefined> {
+    return this.load(topic).then(
+      () => undefined,
+      error => (error instanceof ConfigsUnreadable ? error.message : Promise.reject(error)),
+    )
+  }
+
+  /** Reads the configs only if they are unknown. They stay unknown if the broker returns an error for the topic. */
+  async loadUnknown(topic: Topic): Promise<void> {
+    if (!this.of(topic.topicId)) await this.#loads.call(topic)
+  }
+
+  /** Resolves to the error code of each topic. */
+  async #read(topics: readonly Topic[]): Promise<number[]> {
+    const beganAt = ++this.#ticks
     const names = [...new Set(topics.map(({ name }) => name))]
     const results = await this.#propagation.read((to, signal) => describeConfigs(to, names, { signal }))
-    for (const [index, { name, topicId }] of topics.entries()) {
+    return topics.map(({ name, topicId }) => {
+      const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, configs = [] } = results.get(name) ?? {}
+      const order = this.#orderOf(topicId)
+      // The response may be older than another read, or than a change of this node.
+      if (order.changes.size > 0 || Math.max(order.readAt, order.changedAt) > beganAt) return errorCode
       const known = this.#overrides.get(topicId)
-      // The response may be older than a change of this node.
-      if (known !== before[index] || this.#changing.has(topicId)) continue
-      const result = results.get(name)
-      if (result?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !known) continue
-      const found = result?.errorCode === ErrorCode.NONE ? overridesOf(result.configs) : known
+      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !known) return errorCode
+      if (errorCode === ErrorCode.NONE) order.readAt = beganAt
+      const found = errorCode === ErrorCode.NONE ? overridesOf(configs) : known
       this.#overrides.delete(topicId)
       this.#overrides.set(topicId, found)
       if (known && found && (known.size !== found.size || !shows(found, known))) this.#changed.add(topicId)
-    }
+      return errorCode
+    })
+  }
+
+  #orderOf(topicId: Uuid): Order {
+    const order = this.#orders.get(topicId) ?? { readAt: 0, changedAt: 0, changes: new Set() }
+    this.#orders.set(topicId, order)
+    return order
   }
 
   async validate({ name }: Topic, changes: ConfigChanges): Promise<ApiError> {
@@ -107,7 +160,9 @@ export class ConfigCache {
   /** Resolves to the controller's result, and the brokers that have not confirmed the change. */
   async send({ name, topicId }: Topic, changes: ConfigChanges): Promise<ApiError & { readonly behind: number[] }> {
     const keys = [...changes.keys()]
-    this.#changing.set(topicId, (this.#changing.get(topicId) ?? 0) + 1)
+    const order = this.#orderOf(topicId)
+    const ended = Promise.withResolvers<void>()
+    order.changes.add(ended.promise)
     try {
       const result = await this.#alter({ name, changes })
       if (result.errorCode !== ErrorCode.NONE) return { ...result, behind: [] }
@@ -118,12 +173,9 @@ export class ConfigCache {
       )
       return { ...result, behind }
     } finally {
-      const others = (this.#changing.get(topicId) ?? 1) - 1
-      if (others > 0) this.#changing.set(topicId, others)
-      else this.#changing.delete(topicId)
-      // A poll that began while a broker lagged recognizes the change by the new map.
-      const known = this.#overrides.get(topicId)
-      if (known) this.#overrides.set(topicId, new Map(known))
+      order.changedAt = ++this.#ticks
+      order.changes.delete(ended.promise)
+      ended.resolve()
     }
   }
 }

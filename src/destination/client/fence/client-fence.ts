@@ -95,7 +95,7 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     await this.#cache.remember(topic)
     assertTerm()
     await this.acls.guard(topic.name)
-    if (!this.#cache.configs.of(topicId)) await this.#cache.configs.load(topic)
+    await this.#cache.configs.loadUnknown(topic)
     assertTerm()
     await this.configs.restore(topic)
   }

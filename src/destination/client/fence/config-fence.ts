@@ -93,7 +93,8 @@ export class ConfigFence {
     this.#fixed = new Map([...fixedConfigs].filter(([key]) => cache.defaultConfig(key) !== undefined))
     this.#suspended = new StoredValues(store, 'uncompacted/')
     this.keys = new Set([...this.#fixed.keys(), POLICY, SIZE_LIMIT])
-    const plan = (topicId: Uuid, intended: Configs) => this.#planRelease(cache.requireTopic(topicId), intended)
+    const plan = (topicId: Uuid, intended: Configs) =>
+      this.#planRelease(cache.requireTopic(topicId), intended, { known: cache.configs.of(topicId) })
     this.releases = new ReleaseValidator({ plan, blocksWrites: () => false, clock })
   }
 
@@ -194,9 +195,10 @@ export class ConfigFence {
       // A change without a response could arrive after the release, and override a config for good.
       await this.#changes.outlastLost()
       // An earlier link coordinator may have changed them since this node's last poll.
-      await this.#cache.configs.load(topic)
+      const unreadable = await this.#cache.configs.loadOrReason(topic)
+      const known = unreadable ? undefined : this.#cache.configs.of(topic.topicId)
       const behind = new Set<number>()
-      const { target, changes } = this.#planRelease(topic, intended, id => behind.add(id))
+      const { target, changes } = this.#planRelease(topic, intended, { known, onBehind: id => behind.add(id) })
       const refused = await changeConfigs(checkedBy(assertTerm, target), changes)
       this.releases.end(topic.topicId, refused)
       return [
@@ -220,10 +222,12 @@ export class ConfigFence {
    * The changes always name the policy, which another node may just have set to `delete`. The intended retention would
    * then delete the old records of a compacted topic.
    */
-  #planRelease(topic: DestinationTopic, intended: Configs, onBehind?: (brokerId: number) => void): PlannedRelease {
-    const overrides =
-      this.#cache.configs.of(topic.topicId) ??
-      new Map([...this.#fixed, ...this.#derived(intended, { isSuspended: true })])
+  #planRelease(
+    topic: DestinationTopic,
+    intended: Configs,
+    { known, onBehind }: { readonly known: Configs | undefined; readonly onBehind?: (brokerId: number) => void },
+  ): PlannedRelease {
+    const overrides = known ?? new Map([...this.#fixed, ...this.#derived(intended, { isSuspended: true })])
     const keys = [...this.keys].filter(key => key === POLICY || overrides.get(key) !== intended.get(key))
     const changes = new Map(keys.map(key => [key, intended.get(key) ?? null]))
     return { target: this.#target(topic, overrides, onBehind), changes }
