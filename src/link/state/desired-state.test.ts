@@ -12,6 +12,7 @@ import {
   linkStateRecord,
   mirrorCreationStateRecord,
   mirrorStateRecord,
+  recoveryStateRecord,
   sourceEpochsStateRecord,
   tombstone,
 } from './records/record-codec.ts'
@@ -29,6 +30,14 @@ const ranges = [
   { epoch: 0, firstOffset: 0 },
   { epoch: 9, firstOffset: 2 ** 50 },
 ]
+
+test('the last serial is that of a stored round if compaction has removed its newest mirror', () => {
+  const round = { timeMs: 5, lagging: new Set<never>(), lastSerial: 7 }
+  const recovery = recoveryStateRecord({ linkId: sampleLinkId, rounds: [round], progress: new Map() })
+  const records = [mirrorStateRecord(sampleMirror({ serial: 3 })), recovery]
+  deepEqual([replayed(...records.slice(0, 1)).lastSerial, replayed(...records).lastSerial], [3, 7])
+  deepEqual(replayed(...records).recovery(sampleLinkId)?.rounds, [round])
+})
 
 test('every record comes back as it was written', () => {
   const link = sampleLink({ remoteClusterId: undefined, deletingSinceMs: 8 })

@@ -47,6 +47,7 @@ export class DesiredState {
   #garbage: string | undefined
   #secretKeyId: string | undefined
   #reservedProducerIds: readonly IdRange[] = []
+  #lastSerial = 0
   #version = 0
 
   apply(change: StateChangeRecord): void {
@@ -59,6 +60,7 @@ export class DesiredState {
         this.#reservedProducerIds = change.ranges
         return
       case 'recovery':
+        for (const { lastSerial = 0 } of change.record.rounds) this.#lastSerial = Math.max(this.#lastSerial, lastSerial)
         return this.#readable(recoveryKey(change.record.linkId), text => this.#recoveries.set(text, change.record))
       case 'garbage':
         this.#garbage = change.reason
@@ -99,6 +101,11 @@ export class DesiredState {
   /** The id of the cluster's secret key, as a coordinator last recorded it. */
   get secretKeyId(): string | undefined {
     return this.#secretKeyId
+  }
+
+  /** At least the serial of every mirror, and of every deleted one that a stored round has seen. */
+  get lastSerial(): number {
+    return this.#lastSerial
   }
 
   get reservedProducerIds(): readonly IdRange[] {
@@ -232,6 +239,7 @@ export class DesiredState {
   }
 
   #applyMirror(record: MirrorRecord): void {
+    this.#lastSerial = Math.max(this.#lastSerial, record.serial ?? 0)
     this.#readable(mirrorKey(record.linkId, record.mirrorTopic), text => {
       this.#unindexMirror(text)
       this.#mirrors.set(text, record)

@@ -8,6 +8,7 @@ import type { DesiredState } from './desired-state.ts'
 import { KeyedQueues } from './keyed-queues.ts'
 import { mirrorRefusal } from './proposal-rules.ts'
 import type { MirrorRecord, PartitionFailure } from './records/mirror-record.ts'
+import { isOrdinaryLog } from './records/mirror-topic-state.ts'
 import { mirrorStateRecord, tombstone } from './records/record-codec.ts'
 import { mirrorKey } from './records/state-key.ts'
 import type { StateJournal } from './state-journal.ts'
@@ -28,6 +29,8 @@ export class MirrorChanges {
   readonly #journal: StateJournal
   readonly #clock: Clock
   readonly #queues = new KeyedQueues()
+  /** Also counts the records in flight. */
+  #lastSerial = 0
 
   constructor(options: { desired: DesiredState; journal: StateJournal; clock: Clock }) {
     this.#desired = options.desired
@@ -102,7 +105,9 @@ export class MirrorChanges {
       await this.#journal.certain()
       const changed = ids.flatMap(id => this.#find(id) ?? []).map(change)
       if (changed.includes(undefined) || changed.length === 0) return false
-      await this.#journal.append(changed.flatMap(record => (record ? [mirrorStateRecord(record)] : [])))
+      await this.#journal.append(
+        changed.flatMap(record => (record ? [mirrorStateRecord(this.#numberedIfConverted(record))] : [])),
+      )
       return true
     }
     return await inQueues(0)
@@ -132,7 +137,9 @@ export class MirrorChanges {
 
   /** Writes a new mirror's record and `more` atomically. It replaces the record of an earlier topic of that name. */
   async create(record: MirrorRecord, more: readonly StateRecord[]): Promise<void> {
-    await this.#queues.run(mirrorIdText(record), () => this.#journal.append([mirrorStateRecord(record), ...more]))
+    await this.#queues.run(mirrorIdText(record), () =>
+      this.#journal.append([mirrorStateRecord(this.#numbered(record)), ...more]),
+    )
   }
 
   async idle(): Promise<void> {
@@ -147,18 +154,29 @@ export class MirrorChanges {
     return this.#queues.run(mirrorIdText(id), async () => {
       await this.#journal.certain()
       const record = this.current(id)
-      const next = decide(record)
-      if (next === record) return record
+      const decided = decide(record)
+      if (decided === record) return record
       // The deletion of the topic may be in flight, so nothing may make the topic writable.
       if (this.#desired.isBeingReplaced(record)) {
         const details = { action: 'truncate-and-restore', step: 'recopy', reason: 'the topic is being replaced' }
         throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, ...details })
       }
+      const next = decided && this.#numberedIfConverted(decided)
       if (next === undefined) await this.#journal.append([tombstone(mirrorKey(id.linkId, id.mirrorTopic))])
       else if (how === 'append') await this.#journal.append([mirrorStateRecord(next)])
       else await this.#journal.report([mirrorStateRecord(next)], leads => mirrorRefusal(this.#desired, leads, next))
       return next
     })
+  }
+
+  /** Call it in the turn of the append, so that the records become durable in the order of their serials. */
+  #numbered(record: MirrorRecord): MirrorRecord {
+    this.#lastSerial = Math.max(this.#lastSerial, this.#desired.lastSerial) + 1
+    return { ...record, serial: this.#lastSerial }
+  }
+
+  #numberedIfConverted(next: MirrorRecord): MirrorRecord {
+    return isOrdinaryLog(this.current(next).state) && !isOrdinaryLog(next.state) ? this.#numbered(next) : next
   }
 
   #find({ linkId, mirrorTopic, topicId }: MirrorId): MirrorRecord | undefined {

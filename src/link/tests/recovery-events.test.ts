@@ -148,7 +148,6 @@ for (const restarts of [false, true])
     const fixture = await RecoveryFixture.start()
     fixture.source.addTopic('refunds', 1).partitions[0]?.append(batchAt(0, 5))
     fixture.source.stalled.add('refunds')
-    await fixture.pass(60, 30)
     const { nowMs } = fixture.clock
     fixture.clock.nowMs = () => nowMs.call(fixture.clock) - 60_000
     const created = fixture.engine.createMirror('west', mirrorRequest('refunds'))

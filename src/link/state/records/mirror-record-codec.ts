@@ -116,6 +116,7 @@ const table = message({
     recovery: optional(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
     failoverReport: optional(failoverReportFields, { tag: 6 }),
     rebatchedEnds: list(float64, { tag: 7 }),
+    serial: optionalLong({ tag: 8 }),
   },
 })
 
@@ -151,6 +152,7 @@ export function decodeMirrorRecord(
     reversal,
     failoverReport,
     rebatchedEnds,
+    serial,
     ...value
   } = others
   const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
@@ -185,6 +187,7 @@ export function decodeMirrorRecord(
     ...(retryWindow && { retryWindow }),
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
+    ...(serial !== undefined && { serial }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }
 }

@@ -214,6 +214,11 @@ export interface MirrorRecord {
   /** When a reverse or a restore last made the writable topic a mirror. Absent if that was before release 0.4.0. */
   readonly convertedMs?: number
   /**
+   * Grows in the order in which topics became mirrors, whatever the clocks of the coordinators show. Absent if release
+   * 0.4.0 or an earlier one last wrote the record.
+   */
+  readonly serial?: number
+  /**
    * Below these offsets, the source may be a client-mode copy of this topic, with other batches and without aborted
    * records; index = partition.
    */

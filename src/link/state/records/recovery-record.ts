@@ -15,8 +15,8 @@ export interface RecoveryRound {
   readonly timeMs: number
   /** The ids of the mirror topics that are not known to hold the round's end offsets. */
   readonly lagging: ReadonlySet<Uuid>
-  /** When the newest of the link's mirrors had become one, as the round began. Release 0.4.0 did not store this. */
-  readonly newestMirrorMs?: number
+  /** The highest serial of a mirror when the round began. Release 0.4.0 did not store this. */
+  readonly lastSerial?: number
 }
 
 export interface RecoveryRecord {
@@ -43,7 +43,7 @@ const table = message({
     lagging: array(struct({ topicId: uuid(), rounds: int32() })),
     progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: long(), leaderEpoch: int32() })) })),
     refusedMs: optionalLong({ tag: 0 }),
-    newestMirrors: array(struct({ timeMs: optionalLong() }), { tag: 1 }),
+    lastSerials: array(struct({ serial: optionalLong() }), { tag: 1 }),
   },
 })
 
@@ -56,20 +56,20 @@ export function encodeRecovery({ rounds, progress, refusedMs }: RecoveryRecord):
     lagging: [...masks].map(([topicId, mask]) => ({ topicId, rounds: mask })),
     progress: [...progress].map(([topicId, ends]) => ({ topicId, ends })),
     refusedMs,
-    newestMirrors: rounds.map(({ newestMirrorMs }) => ({ timeMs: newestMirrorMs })),
+    lastSerials: rounds.map(({ lastSerial }) => ({ serial: lastSerial })),
   }
   return table.encode(value, recoveryVersion)
 }
 
 /** Throws DecodeError. */
 export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
-  const { timesMs, lagging, progress, refusedMs, newestMirrors } = table.decode(body, recoveryVersion)
+  const { timesMs, lagging, progress, refusedMs, lastSerials } = table.decode(body, recoveryVersion)
   return {
     linkId,
     rounds: timesMs.map((timeMs, index) => ({
       timeMs,
       lagging: new Set(lagging.filter(({ rounds }) => rounds & (1 << index)).map(({ topicId }) => topicId)),
-      ...(newestMirrors[index]?.timeMs !== undefined && { newestMirrorMs: newestMirrors[index].timeMs }),
+      ...(lastSerials[index]?.serial !== undefined && { lastSerial: lastSerials[index].serial }),
     })),
     progress: new Map(progress.map(({ topicId, ends }) => [topicId, ends])),
     ...(refusedMs !== undefined && { refusedMs }),

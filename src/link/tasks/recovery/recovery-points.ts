@@ -34,8 +34,6 @@ interface Round extends RecoveryRound {
   readonly ends: Map<Uuid, { readonly offsets: readonly PartitionEnd[]; readonly skippedMs: number | undefined }>
   /** The members that a failover's round did not read. They lack it, but do not hold the recovery point back. */
   readonly omitted: ReadonlySet<Uuid>
-  /** The link's mirrors when the round began, which tells apart two of the same millisecond. It is not stored. */
-  readonly known?: ReadonlySet<Uuid>
   /** The ends of the progress topics, which were read first. */
   readonly progress: Offsets
   /** False until the logs were compared with the round once. It names no lagging topic before that. */
@@ -122,12 +120,12 @@ export class RecoveryPoints {
   }
 
   /**
-   * True if the round of `pointMs` says nothing about this mirror. The round's own time cannot decide that: a mirror is
-   * dated before its record is durable, and perhaps by a coordinator whose clock is behind.
+   * True if the round of `pointMs` says nothing about this mirror. Times decide that only if there are no serials: a
+   * mirror is dated before its record is durable, and perhaps by a coordinator whose clock is behind.
    */
-  isNewer(record: MirrorRecord, pointMs: number): boolean {
-    const { known, newestMirrorMs = pointMs } = this.#current.rounds.find(({ timeMs }) => timeMs === pointMs) ?? {}
-    return mirroredSinceMs(record) > newestMirrorMs || known?.has(record.topicId) === false
+  isNewer({ serial, convertedMs, createdTimeMs }: MirrorRecord, pointMs: number): boolean {
+    const round = this.#current.rounds.find(({ timeMs }) => timeMs === pointMs)
+    return round && serial !== undefined ? serial > (round.lastSerial ?? 0) : (convertedMs ?? createdTimeMs) > pointMs
   }
 
   #roundsOf(mirrors: readonly MirrorRecord[]): Round[] {
@@ -169,14 +167,12 @@ export class RecoveryPoints {
     const term = this.#current
     term.lastMs = Math.max(Math.floor(this.#parts.clock.nowMs()), term.lastMs + 1)
     const lagging = new Set(this.members().map(({ topicId }) => topicId))
-    const all = this.#parts.desired.mirrorsOf(this.#linkId)
     const omitted = new Set(lagging)
     for (const { topicId } of mirrors) omitted.delete(topicId)
     const round: Round = {
       timeMs: term.lastMs,
       lagging,
-      known: new Set(all.map(({ topicId }) => topicId)),
-      newestMirrorMs: all.reduce((max, record) => Math.max(max, mirroredSinceMs(record)), 0),
+      lastSerial: this.#parts.desired.lastSerial,
       omitted,
       ends: new Map(),
       progress,
@@ -356,8 +352,6 @@ export class RecoveryPoints {
     return loaded
   }
 }
-
-const mirroredSinceMs = ({ convertedMs, createdTimeMs }: MirrorRecord): number => convertedMs ?? createdTimeMs
 
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
   state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)

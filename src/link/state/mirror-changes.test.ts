@@ -1,0 +1,41 @@
+/** Recovery points compare serials, so those must grow in the order in which topics durably become mirrors. */
+import { deepEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { systemClock } from '../../core/clock.ts'
+import { sampleMirror } from '../fakes/sample-records.ts'
+import type { StateLog, StateRecord } from '../ports/index.ts'
+import { DesiredState } from './desired-state.ts'
+import { MirrorChanges } from './mirror-changes.ts'
+import { decodeStateRecord } from './records/record-codec.ts'
+import { StateJournal } from './state-journal.ts'
+
+function coordinatorOf(desired: DesiredState): MirrorChanges {
+  const append = async (records: readonly StateRecord[]) => {
+    for (const record of records) desired.apply(decodeStateRecord(record))
+  }
+  return new MirrorChanges({ desired, journal: new StateJournal({ append } as StateLog), clock: systemClock })
+}
+
+const serialsOf = (desired: DesiredState) => [...desired.mirrors()].map(({ serial }) => serial)
+
+test('mirrors that share an append get different serials, and the next coordinator continues them', async () => {
+  const desired = new DesiredState()
+  const changes = coordinatorOf(desired)
+  await Promise.all(['a', 'b'].map(mirrorTopic => changes.create(sampleMirror({ mirrorTopic }), [])))
+  await coordinatorOf(desired).create(sampleMirror({ mirrorTopic: 'c' }), [])
+  deepEqual(serialsOf(desired), [1, 2, 3])
+})
+
+test('a writable topic gets a new serial when it becomes a mirror, and a mirror keeps its own', async () => {
+  const desired = new DesiredState()
+  const changes = coordinatorOf(desired)
+  const [writable, other] = [
+    sampleMirror({ mirrorTopic: 'a', state: 'PENDING_MIRROR' }),
+    sampleMirror({ state: 'ACTIVE' }),
+  ]
+  for (const record of [writable, other]) await changes.create(record, [])
+  await changes.transition(other, { event: 'pause', reason: 'the operator has paused it' })
+  deepEqual(serialsOf(desired), [1, 2])
+  await changes.transition(writable, { event: 'caughtUp', reason: 'the other side is writable' })
+  deepEqual(serialsOf(desired), [3, 2])
+})
