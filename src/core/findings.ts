@@ -19,6 +19,10 @@ export interface Finding<Status extends FindingStatus = FindingStatus> {
   readonly commands?: string[]
 }
 
+/** The subjects of an INFO about settings that could not be read, if none of their values could be a warning. */
+export const optionalSubjects = ['client quotas', 'SCRAM users'] as const
+export type OptionalSubject = (typeof optionalSubjects)[number]
+
 export const finding = <Status extends FindingStatus>(
   status: Status,
   subject: string,

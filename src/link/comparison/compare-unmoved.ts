@@ -1,5 +1,5 @@
 /** Names the SCRAM users and client quotas of the source that the destination lacks. No link copies them. */
-import { finding } from '../../core/findings.ts'
+import { finding, type OptionalSubject } from '../../core/findings.ts'
 import { listed } from '../../core/listed.ts'
 import type { Finding } from '../api/cutover-api.ts'
 import { type ClientQuota, isUnread, type Unread } from '../ports/index.ts'
@@ -38,8 +38,7 @@ function sourceUsers({ source: { rules }, resources }: Comparison): Users {
   }
 }
 
-/** An INFO has `what` as its subject, by which a drill recognizes that no value could have caused a warning. */
-const unknown = (status: Finding['status'], what: string, side: string, { reason }: Unread): Finding =>
+const unknown = (status: Finding['status'], what: OptionalSubject, side: string, { reason }: Unread): Finding =>
   unknownAccess(status, status === 'INFO' ? what : side, `The ${what} of the ${side} are unknown: ${reason}.`)
 
 /** Kafka lists only SCRAM users. Other principals are known from their ACLs. */

@@ -1,5 +1,6 @@
 /** Judges the node's responses for a drill: which of them mean that a failover would not work. Pure. */
 import { durationText } from '../../../core/duration-text.ts'
+import { optionalSubjects } from '../../../core/findings.ts'
 import type { HealthCode } from '../../../core/health-reasons.ts'
 import type { GroupSyncState } from '../../../core/link-states.ts'
 import { listed } from '../../../core/listed.ts'
@@ -74,8 +75,7 @@ const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
   INCOMPLETE: 'WARNING',
 } satisfies Partial<Record<GroupSyncState, FindingStatus>>
 
-/** The comparison has these subjects for what it could not read, although no value of it would be a warning. */
-const OPTIONAL_SUBJECTS: readonly string[] = ['client quotas', 'SCRAM users']
+const isOptional = (subject: string): boolean => optionalSubjects.some(each => each === subject)
 
 const ENDED =
   "Mirroring has ended, so this cluster does not get the source's new records. If clients use the source's topic, " +
@@ -225,8 +225,7 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
   const syncsGroups = !isOff(link, 'ConsumerOffsetSync')
   const statusOf = (status: string, code: string, subject: string): FindingStatus => {
     if (status === 'FAILED') return status
-    if (status === 'INFO')
-      return code === 'ACCESS_UNKNOWN' && !OPTIONAL_SUBJECTS.includes(subject) ? 'NOT_TESTED' : status
+    if (status === 'INFO') return code === 'ACCESS_UNKNOWN' && !isOptional(subject) ? 'NOT_TESTED' : status
     // No producer or consumer needs an ACL on the cluster.
     return code === 'ACCESS_LOST' && subject === 'cluster' ? 'WARNING' : (OF_WARNINGS[code] ?? 'WARNING')
   }
@@ -239,7 +238,7 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
       ...(syncsGroups ? [] : [found('WARNING', 'The link syncs no groups, so consumers would lose their positions.')]),
     ],
     notTested: [
-      ...(findings ?? []).flatMap(({ subject, message }) => (OPTIONAL_SUBJECTS.includes(subject) ? message : [])),
+      ...(findings ?? []).flatMap(({ subject, message }) => (isOptional(subject) ? message : [])),
       ...(isOff(link, 'SchemaSync') ? ['The link syncs no schemas, so no schema registry was checked.'] : []),
     ],
   }
