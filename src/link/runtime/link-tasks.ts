@@ -235,7 +235,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   const changed = ({ mirrorTopic }: MirrorRecord, changes: ReadonlyMap<string, string | null>) =>
     logger.info('synced the topic configs of a mirror', { topic: mirrorTopic, ...Object.fromEntries(changes) })
   return async (mirrors, signal) => {
-    const owned = copiedTopicConfigs(link.configs)
+    const owned = () => copiedTopicConfigs(link.configs)
     const view = await link.status.recent()
     // The source may override configs of its own mirrors and publish the true values in its status topic. Syncing
     // before that is read could copy the overrides.

@@ -74,6 +74,23 @@ test('a mirror that stopped while the source was asked keeps its configs', async
   await fixture.engine.stop()
 })
 
+test('a late response does not overwrite a config that the link has stopped syncing', async t => {
+  const { fixture, source, configs, round } = await mirroring()
+  t.after(() => fixture.engine.stop())
+  source.configs.set('retention.ms', { value: '1000', overridden: true })
+  source.configs.set('cleanup.policy', { value: 'compact', overridden: true })
+  const silence = Promise.withResolvers<void>()
+  fixture.source.configSilence = silence.promise
+  await round()
+  const change = { name: 'topic.config.sync.include', operation: 'SET', value: 'delete.retention.ms' } as const
+  await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
+  const topic = fixture.cluster.topicNamed('orders')
+  if (topic) topic.configs = new Map([...topic.configs, ['retention.ms', '864000000']])
+  silence.resolve()
+  await round()
+  deepEqual([configs()['retention.ms'], configs()['cleanup.policy']], ['864000000', 'compact'])
+})
+
 test('a value of the fence that the cluster refuses is reported until it is set, and blocks no promote', async t => {
   const fixture = new EngineFixture()
   const { fence } = fixture.cluster

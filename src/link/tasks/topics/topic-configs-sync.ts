@@ -14,8 +14,8 @@ export interface TopicConfigsSyncParts {
     MirrorTopicConfigs,
     'of' | 'alter' | 'changesTowards' | 'followed' | 'unfollow' | 'updateFence'
   >
-  /** Keys that the link owns on its mirrors. */
-  readonly owned: ReadonlySet<string>
+  /** The keys that the link owns on its mirrors now. A late response must not overwrite one that it has given up. */
+  readonly owned: () => ReadonlySet<string>
   readonly signal: AbortSignal
   /** Checked after the source responds. A late response must not overwrite the configs of a mirror that has stopped. */
   readonly isMirrored: (mirror: MirrorRecord) => boolean
@@ -36,8 +36,10 @@ export async function syncTopicConfigs(
 ): Promise<readonly TaskError[]> {
   const { source, destination, signal, isMirrored, trueConfigs } = parts
   const names = [...new Set(mirrors.map(mirror => mirror.sourceTopic))]
-  const keys = sourceKeysOf(parts.owned)
+  const requested = parts.owned()
+  const keys = sourceKeysOf(requested)
   const { found, errors } = await queryTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
+  const owned = new Set([...parts.owned()].filter(key => requested.has(key)))
   const bySource = new Map(found)
   const translations = new Map<TopicConfigs, ReturnType<typeof translateTopicConfigs>>()
   await Promise.all(
@@ -47,7 +49,7 @@ export async function syncTopicConfigs(
       if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
       const configs = withoutWriteFence(described, trueConfigs(record))
       const isKnown = (key: string): boolean => parts.topicConfigs.of(record.topicId, key) !== undefined
-      const translation = translations.get(configs) ?? translateTopicConfigs(configs, parts.owned, isKnown)
+      const translation = translations.get(configs) ?? translateTopicConfigs(configs, owned, isKnown)
       translations.set(configs, translation)
       const { values, warnings } = translation
       for (const warning of warnings) errors.push(topicError('INVALID_REQUEST_ERROR', record.mirrorTopic, warning))
