@@ -219,6 +219,8 @@ test('prefixed ACLs at an open source lead to no wider grant, and --force spares
     strictEqual(await readFile(join(folder, 'all/grants.sh'), 'utf8'), 'echo mine\n')
   } finally {
     await there.call('admin-security', { op: 'delete-acls', filters: acls })
+    // Until the broker has applied that, the prefix `a` hides the topics of the next test.
+    await eventually(async () => doesNotMatch(JSON.stringify(await stateOf(there)), /GROUP, name=Q,/))
   }
 })
 

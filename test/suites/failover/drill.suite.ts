@@ -19,7 +19,7 @@ import { freePorts } from '../../support/free-port.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { requestFrame, responseOf } from '../../support/raw-request.ts'
-import { drill, summaryOf, unpassed } from '../../support/scenarios/drills.ts'
+import { drill, summaryOf, unpassed, withPromptSource } from '../../support/scenarios/drills.ts'
 
 const opened = new Opened()
 let west: LockstepNode
@@ -82,7 +82,7 @@ test('a healthy standby passes, changes no mirror, and leaves a dated report in 
   match(summaryOf(report, 'records'), /^15 offsets /)
   match(report.not_tested.join(' '), /addresses, credentials and restart.*does not select these source topics: local\./)
   equal(await lockstep('mirror history shop.orders --link west'), history)
-  const [json = '', markdown = ''] = (await readdir(`${folder}/new`)).sort()
+  const [json = '', markdown = ''] = (await readdir(`${folder}/new`)).sort().slice(-2)
   ok(json.startsWith(`drill-west-${report.start_time.slice(0, 10).replaceAll('-', '')}T`), json)
   deepEqual(JSON.parse(await readFile(`${folder}/new/${json}`, 'utf8')), report)
   match(await readFile(`${folder}/new/${markdown}`, 'utf8'), /^# Failover drill of link "west", 2.*\n\n\*\*PASSED\./)
@@ -91,7 +91,7 @@ test('a healthy standby passes, changes no mirror, and leaves a dated report in 
 test('a paused mirror fails the drill, and so does a selected topic whose name is taken', async () => {
   await lockstep('mirror pause shop.empty --link west')
   await lockstep('link update west --topics local')
-  const { checks } = await drill(east, '--link west', 3)
+  const { checks } = await drill(east, '--link west', 3, 1)
   deepEqual(
     checks.slice(0, 2).map(({ status, findings }) => [status, findings[0]?.topics]),
     [
@@ -115,22 +115,24 @@ async function canaryWith({
   admin = new AdminClient({ url: east.rest.origin }),
   onStep = (_step: string, _abort: () => void) => {},
 } = {}): Promise<DrillReport> {
-  const interrupt = new AbortController()
-  const { report } = await runDrill({
-    admin,
-    link: 'west',
-    sample: 10,
-    timeoutMs: 60_000,
-    accepted: new Set(),
-    canary: { topic: 'shop.orders', name: NAME },
-    signal: interrupt.signal,
-    progress: step => onStep(step, () => interrupt.abort()),
+  const { report } = await withPromptSource(() => {
+    const interrupt = new AbortController()
+    return runDrill({
+      admin,
+      link: 'west',
+      sample: 10,
+      timeoutMs: 60_000,
+      accepted: new Set(),
+      canary: { topic: 'shop.orders', name: NAME },
+      signal: interrupt.signal,
+      progress: step => onStep(step, () => interrupt.abort()),
+    })
   })
   return report
 }
 
 test('a canary fails a clone over with its group, and leaves nothing behind', async () => {
-  await eventually(() => drill(east, '--link west'))
+  await eventually(async () => equal((await drill(east, '--link west')).result, 'PASSED'))
   const before = await everything()
   const report = await drill(east, '--link west --canary shop.orders')
   deepEqual([report.result, report.canary?.topic], ['PASSED', 'shop.orders'])
@@ -142,7 +144,17 @@ test('a canary fails a clone over with its group, and leaves nothing behind', as
 
 test('a canary is removed after an interrupt, and after a creation whose response was lost', async t => {
   const before = await everything()
-  const interrupted = await canaryWith({ onStep: (step, abort) => step.startsWith('Failing') && abort() })
+  // The clone has its recovery point before its group, so the last request before the failover waits for the group.
+  const waiting = new AdminClient({ url: east.rest.origin })
+  t.mock.method(waiting, 'listGroups', async (link: string) => {
+    if ((await everything()).some(name => name.includes(NAME)))
+      await eventually(async () => ok((await everything()).includes(`${NAME}.billing`)))
+    return await new AdminClient(waiting.rest).listGroups(link)
+  })
+  const interrupted = await canaryWith({
+    admin: waiting,
+    onStep: (step, abort) => step.startsWith('Failing') && abort(),
+  })
   deepEqual([unpassed(interrupted), interrupted.canary], [['canary UNKNOWN'], null])
   equal(summaryOf(interrupted, 'clean_up'), 'Removed 1 topic, 1 link, 1 group')
   const admin = new AdminClient({ url: east.rest.origin })
@@ -178,7 +190,7 @@ test('a node that cannot be reached leaves a report whose result is unknown', as
 
 test('without its source, a drill does not pass, although the health has not changed yet', async () => {
   await west.kill()
-  const report = await drill(east, '--link west', 3)
+  const report = await drill(east, '--link west', 3, 1)
   for (const check of ['topics', 'failover', 'records', 'comparison'])
     ok(unpassed(report).includes(`${check} UNKNOWN`), JSON.stringify(report.checks))
   equal(report.cost?.known_lost_records, null)
