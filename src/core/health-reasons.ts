@@ -165,6 +165,14 @@ const rows = {
     remedy: "Query another node, and check this node's connection to the cluster.",
     appliesTo: 'any',
   },
+  CONFIGS_UNREADABLE: {
+    level: 'UNKNOWN',
+    words: 'with unreadable configs',
+    cause: "In client mode, the node cannot read the topic's configs, so it cannot revert a change of them.",
+    remedy: "Grant the nodes' principal DESCRIBE_CONFIGS on the topic, and remove any DENY of it.",
+    appliesTo: 'unstopped',
+    isAdvisory: true,
+  },
   NODE_UNREACHABLE: {
     level: 'UNKNOWN',
     words: 'on a node that does not respond',

@@ -216,7 +216,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
     async refreshTopicConfigs(topicId) {
       const topic = cache.topicById(topicId)
-      if (topic) await cache.configs.load(topic)
+      const unreadable = topic && (await cache.configs.loadOrReason(topic))
+      if (unreadable) throw new Error(unreadable)
     },
     conditions(mirror) {
       const ofCluster = [
@@ -228,6 +229,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       const partitions = cache.topicById(topicId)?.partitions ?? 0
       return [
         ...ofCluster,
+        ...condition('CONFIGS_UNREADABLE', !isStopped && cache.configs.unreadableReason(mirror)),
         ...condition('TIME_SEARCH_FAILS', searches.warning(topicId, partitions)),
         ...condition('VISIBLE_FILLERS', !isStopped && fillers.warning(topicId, partitions)),
         ...condition('FENCE_NOT_REMOVABLE', !isStopped && releaseBlocker(parts, name)),
@@ -289,7 +291,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
     idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,
     denialOf: topicId => fence.acls.denialOf(cache.topicById(topicId)?.name ?? ''),
-    reloadConfigs: async topicId => await cache.configs.load(cache.requireTopic(topicId)),
+    reloadConfigs: async topicId => await cache.configs.loadOrReason(cache.requireTopic(topicId)),
     async suspendCompaction(topicId, partition) {
       const topic = cache.requireTopic(topicId)
       const mayAlter = () => membership.owns(topicId, partition) && fence.acls.isFenced(topic.name)

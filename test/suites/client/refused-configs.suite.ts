@@ -1,5 +1,5 @@
 /** A mirror stops, and its topic becomes writable, although the destination refuses the source's configs. */
-import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { APPLICATION_PERMISSIONS, NODE_PERMISSIONS } from '../../support/client-mode/client-fixture.ts'
@@ -119,6 +119,20 @@ describe('a destination that refuses topic configs', { skip: skipWithout('java')
     await cli('mirror failover keyed --link west --force --wait')
     await write('keyed')
     await hasConfigs('keyed', { 'cleanup.policy': 'compact,delete', 'retention.ms': '604800000' })
+  })
+
+  test('configs that the node may not describe make the health unknown, and a failover still keeps retention', async () => {
+    for (const topic of ['hidden', 'shown']) await mirror(topic)
+    const acls = [['TOPIC', 'hidden', 'LITERAL', 'User:lockstep', '*', 'DESCRIBE_CONFIGS', 'DENY']]
+    await destination.here.call('admin-security', { op: 'create-acls', acls })
+    await hasHealth('hidden', ['CONFIGS_UNREADABLE'])
+    await destination.here.alterConfigs('hidden', { 'retention.ms': '700000000' })
+    match(await cli('verify hidden --link west', 1), /lacks DESCRIBE_CONFIGS on the topic hidden.*DENY/)
+    doesNotMatch(await cli('mirror failover hidden --link west --keep-retention --force --wait'), /has not confirmed/)
+    await hasConfigs('hidden', { 'retention.ms': '-1', 'retention.bytes': '-1' })
+    await write('hidden')
+    // The change that no broker could confirm must not block the reads of other topics.
+    await cli('verify shown --link west')
   })
 
   test('a mirror gets its own retention once its link stops syncing it, unless the destination refuses that', async () => {

@@ -104,6 +104,27 @@ for (const [errorCode, reason] of [
     equal(destination.topicConfig(topicId, 'retention.ms')?.overridden, false)
   })
 
+test('configs that may not be described lower the health, and a release overwrites foreign values', async t => {
+  const bench = await ClientBench.start(t)
+  const [destination, other] = [await bench.open(), await bench.open()]
+  const topicId = await createMirror(destination, 'orders')
+  await other.poll()
+  await other.alterTopicConfigs(topicId, new Map([['retention.ms', '60000']]))
+  const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  bench.interceptions.set(DescribeConfigsApi.key, (response: DescribeConfigsResponse) => ({
+    ...response,
+    results: response.results.map(each => (each.resourceName === 'orders' ? { ...each, errorCode } : each)),
+  }))
+  const codes = async () => {
+    await destination.poll()
+    return destination.conditions({ topicId, name: 'orders', isStopped: false }).map(({ code }) => code)
+  }
+  deepEqual(await codes(), ['CONFIGS_UNREADABLE'])
+  deepEqual(await release(destination, topicId, { 'retention.ms': '-1' }), [])
+  bench.interceptions.clear()
+  deepEqual([await codes(), destination.topicConfig(topicId, 'retention.ms')?.value], [[], '-1'])
+})
+
 /** Holds the response to the next DescribeConfigs request. */
 function holdNextConfigs(bench: ClientBench) {
   const [arrived, resume] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]

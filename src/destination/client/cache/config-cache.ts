@@ -1,6 +1,6 @@
 /** The config overrides of the destination's topics. A poll describes the new topics and a slice of the others. */
 
-import { checked } from '../../../client/broker-error.ts'
+import { BrokerError, checked } from '../../../client/broker-error.ts'
 import { describeConfigs } from '../../../client/cluster-requests.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { type BrokerCall, perBroker } from '../../../client/shared-requests.ts'
@@ -28,20 +28,16 @@ interface Order {
   changedAt: number
   /** The changes in flight. They never reject. */
   readonly changes: Set<Promise<void>>
+  /** The error of the last read, if the broker returned one. */
+  errorCode?: number | undefined
 }
 
 const TOPICS_PER_REQUEST = 250
 
-class ConfigsUnreadable extends Error {
-  constructor(name: string, errorCode: number) {
-    super(
-      isRefusal(errorCode)
-        ? missingPermission({ operation: 'DESCRIBE_CONFIGS', resource: 'TOPIC', name })
-        : `DescribeConfigs for topic ${name} failed: ${errorName(errorCode)}`,
-    )
-    this.name = 'ConfigsUnreadable'
-  }
-}
+const reasonOf = (name: string, errorCode: number): string =>
+  isRefusal(errorCode)
+    ? `${missingPermission({ operation: 'DESCRIBE_CONFIGS', resource: 'TOPIC', name })}, and remove any DENY of it`
+    : `DescribeConfigs for topic ${name} failed: ${errorName(errorCode)}`
 
 export class ConfigCache {
   readonly #propagation: Propagation
@@ -76,6 +72,12 @@ export class ConfigCache {
     return this.#overrides.get(topicId)
   }
 
+  /** Why the last read has failed. `of` then returns older configs, which another administrator may have changed. */
+  unreadableReason({ name, topicId }: Topic): string | undefined {
+    const errorCode = this.#orders.get(topicId)?.errorCode
+    return errorCode === undefined ? undefined : reasonOf(name, errorCode)
+  }
+
   created(topicId: Uuid, overrides: Overrides): void {
     this.#overrides.set(topicId, overrides)
     this.#orderOf(topicId).changedAt = ++this.#ticks
@@ -96,24 +98,17 @@ export class ConfigCache {
   }
 
   /**
-   * Resolves once the cache has the result of a read that began after this call. Rejects with ConfigsUnreadable if the
-   * broker returns an error for the topic. Concurrent calls share a request.
+   * Resolves once the cache has the result of a read that began after this call, or to the reason why a broker has not
+   * returned the configs. Concurrent calls share a request.
    */
-  async load(topic: Topic): Promise<void> {
+  async loadOrReason(topic: Topic): Promise<string | undefined> {
     const calledAt = ++this.#ticks
     while (this.#orderOf(topic.topicId).readAt < calledAt) {
       await Promise.all(this.#orderOf(topic.topicId).changes)
       const errorCode = await this.#loads.call(topic)
-      if (errorCode !== ErrorCode.NONE) throw new ConfigsUnreadable(topic.name, errorCode)
+      if (errorCode !== ErrorCode.NONE) return reasonOf(topic.name, errorCode)
     }
-  }
-
-  /** As `load`, but resolves to the reason if the broker returns an error for the topic. */
-  loadOrReason(topic: Topic): Promise<string | undefined> {
-    return this.load(topic).then(
-      () => undefined,
-      error => (error instanceof ConfigsUnreadable ? error.message : Promise.reject(error)),
-    )
+    return undefined
   }
 
   /** Reads the configs only if they are unknown. They stay unknown if the broker returns an error for the topic. */
@@ -134,6 +129,8 @@ export class ConfigCache {
       const known = this.#overrides.get(topicId)
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && !known) return errorCode
       if (errorCode === ErrorCode.NONE) order.readAt = beganAt
+      // A broker that lags does not know a new topic, and the topic cache reports a deleted one.
+      if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) order.errorCode = errorCode || undefined
       const found = errorCode === ErrorCode.NONE ? overridesOf(configs) : known
       this.#overrides.delete(topicId)
       this.#overrides.set(topicId, found)
@@ -168,8 +165,12 @@ export class ConfigCache {
       if (result.errorCode !== ErrorCode.NONE) return { ...result, behind: [] }
       const known = this.#overrides.get(topicId)
       if (known) this.#overrides.set(topicId, applied(known, changes))
-      const behind = await this.#propagation.confirm(async id =>
-        shows(await this.#describeAt(id, { name, keys }), changes),
+      const behind = await this.#propagation.confirm(id =>
+        this.#describeAt(id, { name, keys }).then(
+          overrides => shows(overrides, changes),
+          // A refusal is no sign of a lag, and would block the reads of all other topics.
+          error => (error instanceof BrokerError && isRefusal(error.errorCode)) || Promise.reject(error),
+        ),
       )
       return { ...result, behind }
     } finally {

@@ -220,7 +220,7 @@ export class ConfigFence {
 
   /**
    * The changes always name the policy, which another node may just have set to `delete`. The intended retention would
-   * then delete the old records of a compacted topic.
+   * then delete the old records of a compacted topic. If the topic's configs are not `known`, the changes name every key.
    */
   #planRelease(
     topic: DestinationTopic,
@@ -228,7 +228,7 @@ export class ConfigFence {
     { known, onBehind }: { readonly known: Configs | undefined; readonly onBehind?: (brokerId: number) => void },
   ): PlannedRelease {
     const overrides = known ?? new Map([...this.#fixed, ...this.#derived(intended, { isSuspended: true })])
-    const keys = [...this.keys].filter(key => key === POLICY || overrides.get(key) !== intended.get(key))
+    const keys = [...this.keys].filter(key => !known || key === POLICY || known.get(key) !== intended.get(key))
     const changes = new Map(keys.map(key => [key, intended.get(key) ?? null]))
     return { target: this.#target(topic, overrides, onBehind), changes }
   }

@@ -71,7 +71,7 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
 
 /**
  * The bytes that the topic's own retention deletes once the mirror has stopped. After a long outage of the source, that
- * can be the whole topic. Absent if a log is unavailable, which must not fail a failover.
+ * can be the whole topic. Absent if a log or the configs are unavailable, which must not fail a failover.
  */
 export async function retentionAtRisk(
   { destination, topicConfigs, logger }: Context,
@@ -79,6 +79,7 @@ export async function retentionAtRisk(
 ): Promise<Pick<AlterMirrorRow, 'retentionBytesAtRisk'>> {
   if (isReleased(destination.fence, record)) return { retentionBytesAtRisk: 0 }
   const { topicId, mirrorTopic, startOffsets } = record
+  if (!topicConfigs.of(topicId, 'retention.ms')) return {}
   const overrides = topicConfigs.retentionOverrides(record)
   const limits = retentionLimits(key => overrides.get(key) ?? topicConfigs.of(topicId, key)?.value)
   // A log cannot apply the topic's policy if the fence overrides it.

@@ -120,8 +120,9 @@ export class RecoveryPoints {
   }
 
   /**
-   * True if the round of `pointMs` says nothing about this mirror. Times decide that only if there are no serials: a
-   * mirror is dated before its record is durable, and perhaps by a coordinator whose clock is behind.
+   * True if the round of `pointMs` says nothing about this mirror. Times decide that only as a last resort: a mirror
+   * is dated before its record is durable, and perhaps by a coordinator whose clock is behind. A round of release 0.4.0
+   * has no serial, so it is not known to cover any mirror that has one.
    */
   isNewer({ serial, convertedMs, createdTimeMs }: MirrorRecord, pointMs: number): boolean {
     const round = this.#current.rounds.find(({ timeMs }) => timeMs === pointMs)
