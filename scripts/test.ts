@@ -11,7 +11,7 @@ import { missingForSuites } from '../test/support/requirements.ts'
 import { changedFiles, suitesOfChange } from '../test/support/runner/changed-suites.ts'
 import { cellsNamedIn, promisedCells } from '../test/support/runner/guarantees.ts'
 import { codeVersion, newSeed, openLongRun } from '../test/support/runner/long-run.ts'
-import { runStageProcess, SUMMARY, SUMMARY_LABEL } from '../test/support/runner/stage-process.ts'
+import { runStageProcess, type StageResult, SUMMARY, SUMMARY_LABEL } from '../test/support/runner/stage-process.ts'
 import {
   allSuites,
   EVERY_COMMIT,
@@ -41,6 +41,9 @@ const WAKE_THREAD_POOL =
   "setInterval(() => process.getBuiltinModule('fs').access('/', () => {}), 5000).unref()"
 /** A unit test that takes this long hangs. */
 const UNIT_TIMEOUT_MS = 60_000
+/** In one process, the unit tests would take 2 GB, and could not use the core that the suites leave when they end. */
+const UNIT_SHARDS = 8
+const UNTRACKED_PROMISES = `--import=${import.meta.resolve('../test/support/runner/untracked-promises.ts')}`
 const STAGES = ['check', 'unit', 'suites']
 
 /** What the process of each suite says at its end; figures that a test tells are shown. */
@@ -58,6 +61,7 @@ const { values, positionals } = parseArgs({
     short: { type: 'boolean' },
     list: { type: 'boolean' },
     record: { type: 'string' },
+    shard: { type: 'string' },
   },
   allowPositionals: true,
 })
@@ -134,15 +138,14 @@ if (values.long) {
 }
 for (const line of changeLines()) diagnostic(line)
 await runInProcess('check', ['test/checks/*.check.ts'], 2 * UNIT_TIMEOUT_MS)
-// The unit tests use only one core.
 const isUnitBeside = (isQuick || isCi) && values.only === undefined && values.concurrency === undefined
-const unitBeside = isUnitBeside ? runStageProcess([import.meta.filename, '--only=unit']) : undefined
+const waitingShards = Array.from({ length: isUnitBeside ? UNIT_SHARDS : 0 }, (_, shard) => shard)
+const unitBeside = isUnitBeside ? runUnitShards() : undefined
 if (unitBeside) diagnostic('the unit tests run beside the suites, and print their results last')
 else await runInProcess('unit', ['src/**/*.test.ts', 'test/unit/**/*.test.ts'], UNIT_TIMEOUT_MS)
 const mayBeExtra = ({ name }: PlannedSuite) => values.concurrency === undefined && WITHOUT_KAFKA.includes(name)
 if (runs('suites')) await runPool(suites, { concurrency, beside: unitBeside, run: runSuite, mayBeExtra, hasIdleCore })
-if (unitBeside) {
-  const { output, counts, passed } = await unitBeside
+for (const { output, counts, passed } of (await Promise.all([unitBeside ?? [], runUnitShards()])).flat()) {
   for (const cell of passed.flatMap(name => cellsNamedIn(name))) provenCells.add(cell)
   reporter.write({ type: 'test:stdout', data: { file: import.meta.filename, message: output } })
   addCounts(counts)
@@ -203,8 +206,19 @@ function listing(): string[] {
   ]
 }
 
+/** Takes one core, until no shard is waiting. */
+async function runUnitShards(): Promise<StageResult[]> {
+  const results: StageResult[] = []
+  for (let shard = waitingShards.shift(); shard !== undefined; shard = waitingShards.shift())
+    results.push(await runStageProcess([UNTRACKED_PROMISES, import.meta.filename, '--only=unit', `--shard=${shard}`]))
+  return results
+}
+
 async function runInProcess(stage: string, patterns: readonly string[], timeout: number): Promise<void> {
-  const files = globSync(patterns).filter(isChosen).sort()
+  const files = globSync(patterns)
+    .filter(isChosen)
+    .sort()
+    .filter((_, index) => values.shard === undefined || String(index % UNIT_SHARDS) === values.shard)
   if (!runs(stage) || files.length === 0) return
   const silence = setTimeout(() => abandon(stage), 3 * UNIT_TIMEOUT_MS).unref()
   for await (const event of run({ files, isolation: 'none', timeout })) {
@@ -258,7 +272,10 @@ function report(event: TestEvent): void {
     for (const cell of cellsNamedIn(event.data.name)) provenCells.add(cell)
   if (event.type === 'test:summary') {
     // Each process gives its own summary too; the one of the whole run names no file.
-    if (event.data.file === undefined) addCounts(event.data.counts)
+    if (event.data.file !== undefined) return
+    addCounts(event.data.counts)
+    // An uncaught error that belongs to no running test is in no count.
+    if (!event.data.success && totals.failed + totals.cancelled === 0) totals.failed++
   } else if (!(event.type === 'test:diagnostic' && COUNT.test(event.data.message))) reporter.write(event)
 }
 

@@ -1,6 +1,7 @@
 /** The plan of the test runner, its record of times, and its pool of suites. */
-import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
-import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { deepStrictEqual, match, ok, strictEqual, throws } from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -190,4 +191,23 @@ test("a stage's process adds its counts, and counts as a failure if it ends with
   deepStrictEqual(failed.passed, ['one'])
   const crashed = await runStageProcess(['-e', "process.kill(process.pid, 'SIGKILL')"])
   deepStrictEqual([crashed.counts['tests'], crashed.counts['failed']], [0, 1])
+})
+
+test('an unhandled rejection fails a shard of the unit tests, although it belongs to no test', async t => {
+  const cwd = mkdtempSync(join(tmpdir(), 'lockstep-shard-'))
+  t.after(() => rmSync(cwd, { recursive: true, force: true }))
+  mkdirSync(join(cwd, 'src'))
+  const runWith = (statement: string) => {
+    const body = `await null; ${statement}; await new Promise(resolve => setTimeout(resolve, 20))`
+    writeFileSync(
+      join(cwd, 'src/one.test.ts'),
+      `import { test } from 'node:test'\ntest('one', async () => { ${body} })`,
+    )
+    const preload = `--import=${import.meta.resolve('../support/runner/untracked-promises.ts')}`
+    const args = [preload, join(import.meta.dirname, '../../scripts/test.ts'), '--only=unit', '--shard=0']
+    return spawnSync(process.execPath, args, { cwd, encoding: 'utf8', env: { PATH: process.env['PATH'] } })
+  }
+  const [control, failing] = [runWith(''), runWith("void Promise.reject(new Error('stray'))")]
+  deepStrictEqual([control.status, failing.status], [0, 1])
+  match(failing.stdout, /stray/)
 })

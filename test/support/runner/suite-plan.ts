@@ -22,11 +22,9 @@ export interface PlannedSuite {
 export const QUICK_SET: readonly string[] = [
   'distribution/documents',
   'failback/restore',
-  'failback/reverse',
   'interfaces/command-results',
   'interfaces/cutover-command',
   'interfaces/rest-contract-plain',
-  'storage/faults',
 ]
 
 /** The suites that check every guarantee and both promises to users of a release. CI runs them for every commit. */
@@ -41,6 +39,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'distribution/upgrade',
   'failback/client-switchback',
   'failback/joined-restore',
+  'failback/reverse',
   'failover/cutover',
   'failover/drill',
   'failover/forwarded-handover',
@@ -68,6 +67,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'simulation/simulation',
   'simulation/tails-simulation',
   'simulation/window-simulation',
+  'storage/faults',
   'sync/acl-stopped-mirrors',
   'sync/topic-config-values',
   'web-ui/ui-mirrors',
