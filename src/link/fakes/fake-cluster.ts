@@ -77,6 +77,8 @@ export class FakeCluster {
   producerIdFloor = -1n
   /** Brokers of a joined cluster hold the producer ids below this one. */
   brokerProducerIdEnd = 0n
+  /** The names of the topics whose configs the node has never been able to read. */
+  readonly unreadableConfigs = new Set<string>()
   readonly defaultConfigs = new Map<string, string | null>([
     ['max.message.bytes', '1048588'],
     ['cleanup.policy', 'delete'],
@@ -329,7 +331,7 @@ export class FakeCluster {
   #topicConfig(topicId: Uuid, key: string): DestinationTopicConfig | undefined {
     const topic = this.topics.get(topicId)
     const inherited = this.defaultConfigs.get(key)
-    if (!topic || inherited === undefined) return undefined
+    if (!topic || inherited === undefined || this.unreadableConfigs.has(topic.name)) return undefined
     const override = topic.configs.get(key)
     return { value: override ?? inherited, overridden: override !== undefined, inherited }
   }

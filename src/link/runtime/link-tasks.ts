@@ -225,7 +225,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   const { logger } = parts
   const guarded = whileMirrored(parts, link)
   const topicConfigs: TopicConfigsSyncParts['topicConfigs'] = {
-    of: (topicId, key) => parts.topicConfigs.of(topicId, key),
+    unknownReason: topicId => parts.topicConfigs.unknownReason(topicId),
     alter: (topicId, changes) => guarded(topicId, () => parts.topicConfigs.alter(topicId, changes)),
     changesTowards: (topicId, wanted) => parts.topicConfigs.changesTowards(topicId, wanted),
     followed: (topicId, wanted) => parts.topicConfigs.followed(topicId, wanted),

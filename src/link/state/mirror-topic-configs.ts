@@ -48,10 +48,10 @@ export class MirrorTopicConfigs {
 
   /** Like `Destination.topicConfig`, but returns the intended value of a config that the fence overrides. */
   of(topicId: Uuid, key: string): DestinationTopicConfig | undefined {
-    const shown = this.#destination.topicConfig(topicId, key)
     const record = this.#overriddenOf(topicId).has(key) ? this.#fenced(topicId) : undefined
-    if (!shown || !record) return shown
-    const { inherited } = shown
+    if (!record) return this.#destination.topicConfig(topicId, key)
+    const inherited = this.#destination.topicById(topicId) && this.#destination.defaultTopicConfig(key)
+    if (inherited === undefined) return undefined
     const override = record.trueConfigs.get(key)
     return { value: override ?? inherited, overridden: override !== undefined, inherited }
   }
@@ -195,8 +195,16 @@ export class MirrorTopicConfigs {
     })
   }
 
-  /** The topic's overrides of these keys, before a fence replaces them. */
+  /** Undefined if the topic's configs are known. Unknown ones must not pass for those of a topic without overrides. */
+  unknownReason(topicId: Uuid): string | undefined {
+    if (this.#destination.topicConfig(topicId, 'retention.ms')) return undefined
+    return "the topic's configs on this cluster cannot be read. The nodes need DESCRIBE_CONFIGS on the topic"
+  }
+
+  /** The topic's overrides of these keys, before a fence replaces them. Throws if they are unknown. */
   keptOf(topicId: Uuid, keys: ReadonlySet<string> = this.#overridden): ReadonlyMap<string, string> {
+    const unknown = keys.size > 0 && this.unknownReason(topicId)
+    if (unknown) throw new Error(unknown)
     return new Map(
       [...keys].flatMap(key => {
         const { overridden = false, value = null } = this.#destination.topicConfig(topicId, key) ?? {}

@@ -45,6 +45,20 @@ function assertGivenBack({ east }: PeerFixture, about?: string): void {
   equal(east.isWritable('orders'), true, about)
 }
 
+test('the fence does not replace configs that cannot be read, because they could not be given back', async () => {
+  const fixture = await fencedPeers()
+  const { east, west } = fixture
+  east.cluster.unreadableConfigs.add('orders')
+  await runAction(west, reversed)
+  await fixture.pass(8000)
+  deepEqual(configsOf(east), [['retention.ms', '5000']])
+  match(east.engine.describeMirror('twin', 'orders').reason ?? '', /configs .* cannot be read/)
+  east.cluster.unreadableConfigs.clear()
+  await fixture.pass(20_000)
+  deepEqual([isFenced(east), west.isWritable('orders')], [true, true])
+  await fixture.stop()
+})
+
 test('clients write until the copy is made, then nobody does, and the topic follows', async () => {
   const fixture = await fencedPeers('partition 0 is being copied')
   const { east, west } = fixture

@@ -66,6 +66,25 @@ for (const joined of [false, true]) {
   })
 }
 
+test("a failover applies the source's retention to a fenced topic whose configs cannot be read", async t => {
+  const { fixture, setAtSource, act, override } = await mirroring(t, { joined: true })
+  fixture.cluster.unreadableConfigs.add('orders')
+  setAtSource('9999999999')
+  await act('failover')
+  equal(override(), '9999999999')
+})
+
+for (const joined of [false, true])
+  test(`a repeated failover keeps retention, although the first has recorded the handover (joined: ${joined})`, async t => {
+    const { fixture, override } = await mirroring(t, { joined })
+    const request = { selection: { names: ['orders'] }, validateOnly: false }
+    fixture.process.failNext('hand over', new Error('no controller'))
+    match((await fixture.engine.alterMirrors('west', 'failover', request))[0]?.errorMessage ?? '', /not finished/)
+    fixture.process.failNext('hand over', undefined)
+    const [row] = await fixture.engine.alterMirrors('west', 'failover', { ...request, keepRetention: true })
+    deepEqual([row?.errorMessage, override()], [null, '-1'])
+  })
+
 test('standalone: a default that was shortened while the source was down does not apply', async t => {
   const { fixture, act, override } = await mirroring(t)
   equal(override(), undefined)

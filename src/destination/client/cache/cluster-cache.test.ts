@@ -1,6 +1,6 @@
 /** What the polled cache shows while brokers lag, refuse or lose responses, and what it costs. */
 
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../../../core/clock.ts'
 import { conditionOf } from '../../../link/ports/index.ts'
@@ -120,7 +120,10 @@ test('configs that may not be described lower the health, and a release overwrit
     return destination.conditions({ topicId, name: 'orders', isStopped: false }).map(({ code }) => code)
   }
   deepEqual(await codes(), ['CONFIGS_UNREADABLE'])
-  deepEqual(await release(destination, topicId, { 'retention.ms': '-1' }), [])
+  match(
+    (await release(destination, topicId, { 'retention.ms': '-1' })).join('\n'),
+    /^Check the retention of "orders".*DENY of it$/,
+  )
   bench.interceptions.clear()
   deepEqual([await codes(), destination.topicConfig(topicId, 'retention.ms')?.value], [[], '-1'])
 })

@@ -203,6 +203,10 @@ export class ConfigFence {
       this.releases.end(topic.topicId, refused)
       return [
         ...refusalWarnings(topic.name, refused),
+        ...coded(
+          'NOT_COMPARED',
+          unreadable && `Check the retention of "${topic.name}". Its restored configs could not be read: ${unreadable}`,
+        ),
         ...[...behind].flatMap(id =>
           coded(
             'BROKER_UNAVAILABLE',

@@ -70,6 +70,8 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const handOver = begun?.handOver
     ? { ...begun.handOver, warnings: coded('RECORDED_EARLIER', ...begun.handOver.warnings) }
     : await prepareHandOver(context, id, phase)
+  // A repeated request may have asked for this only after the preparation.
+  if (begun?.handOver && begun.keepsRetention) await protectRetention(context, context.changes.current(id))
   await phase.barrier()
   // The nodes may no longer have the logs after the release.
   const retention = wasReleased

@@ -74,6 +74,23 @@ test('a mirror that stopped while the source was asked keeps its configs', async
   await fixture.engine.stop()
 })
 
+test('a mirror whose configs cannot be read is reported, and another with the same source configs is synced', async t => {
+  const { fixture, source, round, task } = await mirroring()
+  t.after(() => fixture.engine.stop())
+  Object.assign(fixture.source.addTopic('refunds', 1), { configs: source.configs })
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  fixture.cluster.unreadableConfigs.add('orders')
+  source.configs.set('retention.ms', { value: '1000', overridden: false })
+  await round()
+  equal(fixture.cluster.topicNamed('refunds')?.configs.get('retention.ms'), '1000')
+  match(
+    task()
+      ?.errors.map(({ message }) => message)
+      .join() ?? '',
+    /^orders: .*configs .* cannot be read[^:]*$/,
+  )
+})
+
 test('a late response does not overwrite a config that the link has stopped syncing', async t => {
   const { fixture, source, configs, round } = await mirroring()
   t.after(() => fixture.engine.stop())

@@ -9,10 +9,10 @@ import { taskErrorOf, topicError } from '../sync-task.ts'
 
 export interface TopicConfigsSyncParts {
   readonly source: SourceCluster
-  readonly destination: Pick<Destination, 'topicById'>
+  readonly destination: Pick<Destination, 'topicById' | 'defaultTopicConfig'>
   readonly topicConfigs: Pick<
     MirrorTopicConfigs,
-    'of' | 'alter' | 'changesTowards' | 'followed' | 'unfollow' | 'updateFence'
+    'unknownReason' | 'alter' | 'changesTowards' | 'followed' | 'unfollow' | 'updateFence'
   >
   /** The keys that the link owns on its mirrors now. A late response must not overwrite one that it has given up. */
   readonly owned: () => ReadonlySet<string>
@@ -40,6 +40,7 @@ export async function syncTopicConfigs(
   const keys = sourceKeysOf(requested)
   const { found, errors } = await queryTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
   const owned = new Set([...parts.owned()].filter(key => requested.has(key)))
+  const isKnown = (key: string): boolean => destination.defaultTopicConfig(key) !== undefined
   const bySource = new Map(found)
   const translations = new Map<TopicConfigs, ReturnType<typeof translateTopicConfigs>>()
   await Promise.all(
@@ -48,7 +49,6 @@ export async function syncTopicConfigs(
       // The mirror has stopped, or one of the topics was deleted. Other components report that.
       if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
       const configs = withoutWriteFence(described, trueConfigs(record))
-      const isKnown = (key: string): boolean => parts.topicConfigs.of(record.topicId, key) !== undefined
       const translation = translations.get(configs) ?? translateTopicConfigs(configs, owned, isKnown)
       translations.set(configs, translation)
       const { values, warnings } = translation
@@ -70,6 +70,7 @@ async function follow(
 ): Promise<void> {
   const { topicId } = record
   const changes = topicConfigs.changesTowards(topicId, wanted)
+  const unknown = topicConfigs.unknownReason(topicId)
   if (changes.size > 0) {
     topicConfigs.unfollow(topicId)
     await topicConfigs.alter(topicId, changes)
@@ -79,4 +80,6 @@ async function follow(
   // The record has an intended value even if the cluster refused the fence's value for it, so `changes` cannot show
   // that refusal again. A promote must not wait for the fence's values, because its release replaces them.
   if (record.state !== 'PENDING_STOPPED') await topicConfigs.updateFence(topicId)
+  // `changes` had only the configs that the record keeps, so a promote must wait.
+  if (unknown) throw new Error(unknown)
 }
