@@ -193,6 +193,17 @@ for (const [state, interfere] of [
       )
   })
 
+test('a dry run names a group that it cannot read on this cluster, because it may not be rewound', async t => {
+  const fixture = await RecoveryFixture.start()
+  await lag(fixture)
+  const unread = /could not be read on this cluster: billing\..*output may be missing/
+  doesNotMatch(warnings(await fixture.failOver({ validateOnly: true })), unread)
+  t.mock.method(fixture.cluster.groups, 'get', () => {
+    throw new Error('the group coordinator is offline')
+  })
+  match(warnings(await fixture.failOver({ validateOnly: true })), unread)
+})
+
 test('a Streams application is told that its state is not rewound', async () => {
   const fixture = await RecoveryFixture.start({}, ['billing-seen-changelog', 'other-counts-changelog'])
   await lag(fixture)

@@ -31,8 +31,8 @@ type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'run
 /** Where a group resumes in one partition. Undefined if it stays at its latest commit. */
 type Resumption = (offset: SyncedOffset, record: MirrorRecord) => number | undefined
 
-/** A group coordinator that has not responded by then is left out. */
-const READ_MS = 400
+/** The report names the groups whose coordinator has not responded by then. */
+const READ_MS = 3000
 
 /** In these states, the link does not set where the group resumes. */
 const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
@@ -47,6 +47,7 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     FOREIGN_STATES.has(runtime?.groupStates.of(group, placeText(own))?.state ?? '')
   const suspects = offsets.filter(offset => wasForeign(offset) || (choice?.rewinds && isUncovered(offset)))
   const { inUse, conflicts, read } = await foreignGroups(context, linkId, suspects)
+  const unknown = new Set(suspects.flatMap(({ group }) => (read.has(group) ? [] : group)))
   const resumption = request.previews ? previewed(context, plan) : recorded(context, linkId)
   const byTopic = Map.groupBy(offsets, ({ own }) => own.topic)
   const warn = recoveryWarner(plan)
@@ -100,7 +101,8 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
       }),
     )
     const mayExpire = trailing.has(record.mirrorTopic) && (row.retentionBytesAtRisk ?? 0) > 0
-    const warnings = [...warn({ record, all, offsets: own, foreign: left, mayExpire }), ...(row.warnings ?? [])]
+    const unread = own.filter(({ group }) => unknown.has(group))
+    const warnings = [...warn({ record, all, offsets: own, foreign: left, unread, mayExpire }), ...(row.warnings ?? [])]
     // The list of split transactions begins at the recovery point, and a topic that it leaves out lacks earlier ones.
     const split = plan.givenUp &&
       row.splitTransactions && { splitTransactions: { ...row.splitTransactions, isComplete: false } }

@@ -18,6 +18,8 @@ export interface RecoveredTopic {
   readonly offsets: readonly (SyncedOffset & { readonly resumesAt: number | undefined })[]
   /** The offsets that the link leaves alone, because a client of this cluster has the group or has committed. */
   readonly foreign: readonly (SyncedOffset & { readonly hereOffset: number })[]
+  /** The offsets of groups that could not be read on this cluster, so they may be foreign too. */
+  readonly unread: readonly SyncedOffset[]
   /** True if the mirror keeps records that the source has deleted, and its restored retention deletes some. */
   readonly mayExpire: boolean
 }
@@ -62,6 +64,10 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
         exposed.length > 0 &&
         `The recovery point leaves out these topics, which are more than ${durationText(rewindMaxMs)} behind (${REWIND_KEY}): ${listed(givenUp.topics)}. ${riskOf(exposed)}`,
       gaps.length > 0 && `${gaps.join(' ')} ${riskOf(topic.all)}`,
+      choice?.rewinds &&
+        topic.unread.length > 0 &&
+        `These groups could not be read on this cluster: ${groupsOf(topic.unread)}. If a client has joined one of them ` +
+          'or committed here, that group is not rewound, and its output may be missing.',
       choice?.rewinds && boundedWarning(topic, pointMs),
       stoppedBefore &&
         since(stoppedBefore.pointMs).length > 0 &&
