@@ -191,6 +191,12 @@ const syncRows = {
     default: false,
     doc: 'Sets retention.ms and retention.bytes to -1 at failover, until you change them.',
   }),
+  'mirror.failover.source.timeout.ms': ms(
+    800,
+    'How long a failover waits for a response before it treats the source as dead, and skips the final offset sync. ' +
+      'The whole sync may take almost four times as long. Raise it for a distant source.',
+    100,
+  ),
   'group.sync.state.max.age.ms': ms(86_400_000, 'How long results of the group sync stay listed.', 1000),
 }
 

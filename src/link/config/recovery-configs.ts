@@ -1,8 +1,9 @@
-/** The link properties about recovery points, as the engine uses them. */
+/** The link properties about recovery points and failovers, as the engine uses them. */
 import type { LinkConfigs } from './link-configs.ts'
 
 export const REWIND_KEY = 'consumer.offset.rewind.max.ms'
 export const OBJECTIVE_KEY = 'recovery.point.objective.ms'
+export const SOURCE_TIMEOUT_KEY = 'mirror.failover.source.timeout.ms'
 export const PROGRESS_KEY = 'mirror.progress.topics'
 
 /** Recovery points cost requests to the source, so a link takes them only if something uses them. */

@@ -1,6 +1,6 @@
 /** SYNCED means that this cluster holds the source's commit now, and a failover syncs once more within a time limit. */
 
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { textsOf } from '../../core/warnings.ts'
@@ -215,6 +215,22 @@ test('a silent source delays the failover of 20 topics by 800 ms in total [failo
   )
   match(textsOf(warnings).join(), /final offset sync failed \(no response within 800 ms\)/)
   deepEqual(here(fixture, 'billing'), { 'orders/0': 5 })
+})
+
+test('a link can let its failover wait for a slow source', async t => {
+  const fixture = await synced(t)
+  const change = { name: 'mirror.failover.source.timeout.ms', operation: 'SET', value: '5000' } as const
+  await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
+  await fixture.settle()
+  const silence = Promise.withResolvers<void>()
+  fixture.source.metadataSilence = silence.promise
+  commitAtSource(fixture, 'billing', { 'orders/0': 9 })
+  const failover = alter(fixture, 'failover')
+  await fixture.settle()
+  await fixture.clock.advance(4000)
+  silence.resolve()
+  doesNotMatch(textsOf((await failover).warnings).join(), /sync failed|does not respond/)
+  deepEqual(here(fixture, 'billing'), { 'orders/0': 9 })
 })
 
 test('below min.insync.replicas, an offset is clamped to what a failover keeps', () => {

@@ -9,6 +9,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
+import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { kafkaSide, type ModeDestination, startBothModes, startClientMode } from '../../support/scenarios/both-modes.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
@@ -42,6 +43,8 @@ before(async () => {
   const configs = {
     'consumer.offset.sync.enable': 'true',
     'consumer.offset.sync.ms': '3600000',
+    // A busy machine can stall for longer than the default, and the failover would then skip its final sync.
+    'mirror.failover.source.timeout.ms': '5000',
     'consumer.offset.group.filters': '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}',
   }
   await inEveryMode(({ node }) => MirrorLink.create(node, 'west', { bootstrap: cluster.bootstrap, configs }))
@@ -319,9 +322,11 @@ test('a promote warns of a recent write, and later writes are reported as strand
 test('a failover gives up on a frozen source and reports the age of the offsets [failover: standalone, joined, client] [failover-sync: standalone, joined, client]', {
   skip,
 }, async () => {
+  await inEveryMode(({ node }) => linkOf(node).alter({ 'mirror.failover.source.timeout.ms': '800' }))
   await mirrorTenRecords('payments')
   await commit('ledger', { 'payments-0': 4 })
   await syncUntil('ledger', 'SYNCED')
+  await inEveryMode(({ node }) => awaitRecoveryPoint(node.rest, 'west', ['payments']))
   cluster.node(1).freeze()
   await inEveryMode(async ({ node, side }) => {
     const output = await cli(node, 'mirror failover payments --force --wait')

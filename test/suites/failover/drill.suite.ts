@@ -19,7 +19,7 @@ import { freePorts } from '../../support/free-port.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { requestFrame, responseOf } from '../../support/raw-request.ts'
-import { drill, summaryOf, unpassed, withPromptSource } from '../../support/scenarios/drills.ts'
+import { drill, summaryOf, unpassed } from '../../support/scenarios/drills.ts'
 
 const opened = new Opened()
 let west: LockstepNode
@@ -58,7 +58,8 @@ before(async () => {
     await producer.send({ topic: 'shop.orders', messages: Array(10).fill({ value: 'an order' }) })
   await producer.disconnect()
   await commitOffset()
-  const configs = 'consumer.offset.sync.ms=1000,recovery.point.objective.ms=60000'
+  const configs =
+    'consumer.offset.sync.ms=1000,recovery.point.objective.ms=60000,mirror.failover.source.timeout.ms=5000'
   await lockstep(`link create west --source-bootstrap-server ${west.bootstrap} --groups * --config ${configs}`)
 })
 after(async () => {
@@ -82,7 +83,7 @@ test('a healthy standby passes, changes no mirror, and leaves a dated report in 
   match(summaryOf(report, 'records'), /^15 offsets /)
   match(report.not_tested.join(' '), /addresses, credentials and restart.*does not select these source topics: local\./)
   equal(await lockstep('mirror history shop.orders --link west'), history)
-  const [json = '', markdown = ''] = (await readdir(`${folder}/new`)).sort().slice(-2)
+  const [json = '', markdown = ''] = (await readdir(`${folder}/new`)).sort()
   ok(json.startsWith(`drill-west-${report.start_time.slice(0, 10).replaceAll('-', '')}T`), json)
   deepEqual(JSON.parse(await readFile(`${folder}/new/${json}`, 'utf8')), report)
   match(await readFile(`${folder}/new/${markdown}`, 'utf8'), /^# Failover drill of link "west", 2.*\n\n\*\*PASSED\./)
@@ -91,7 +92,7 @@ test('a healthy standby passes, changes no mirror, and leaves a dated report in 
 test('a paused mirror fails the drill, and so does a selected topic whose name is taken', async () => {
   await lockstep('mirror pause shop.empty --link west')
   await lockstep('link update west --topics local')
-  const { checks } = await drill(east, '--link west', 3, 1)
+  const { checks } = await drill(east, '--link west', 3)
   deepEqual(
     checks.slice(0, 2).map(({ status, findings }) => [status, findings[0]?.topics]),
     [
@@ -115,18 +116,16 @@ async function canaryWith({
   admin = new AdminClient({ url: east.rest.origin }),
   onStep = (_step: string, _abort: () => void) => {},
 } = {}): Promise<DrillReport> {
-  const { report } = await withPromptSource(() => {
-    const interrupt = new AbortController()
-    return runDrill({
-      admin,
-      link: 'west',
-      sample: 10,
-      timeoutMs: 60_000,
-      accepted: new Set(),
-      canary: { topic: 'shop.orders', name: NAME },
-      signal: interrupt.signal,
-      progress: step => onStep(step, () => interrupt.abort()),
-    })
+  const interrupt = new AbortController()
+  const { report } = await runDrill({
+    admin,
+    link: 'west',
+    sample: 10,
+    timeoutMs: 60_000,
+    accepted: new Set(),
+    canary: { topic: 'shop.orders', name: NAME },
+    signal: interrupt.signal,
+    progress: step => onStep(step, () => interrupt.abort()),
   })
   return report
 }
@@ -190,7 +189,7 @@ test('a node that cannot be reached leaves a report whose result is unknown', as
 
 test('without its source, a drill does not pass, although the health has not changed yet', async () => {
   await west.kill()
-  const report = await drill(east, '--link west', 3, 1)
+  const report = await drill(east, '--link west', 3)
   for (const check of ['topics', 'failover', 'records', 'comparison'])
     ok(unpassed(report).includes(`${check} UNKNOWN`), JSON.stringify(report.checks))
   equal(report.cost?.known_lost_records, null)

@@ -271,9 +271,12 @@ const EVENTS: Record<string, Event> = {
     async check(job, at) {
       const rows = await job.failOver(at)
       match(warningsOf(rows), /state of the Kafka Streams application "state" does not return/)
-      const { data } = (await at.node.rest.call('GET', '/links/state/failover-report')) as FailoverReportData
-      equal(warningsOf(data), warningsOf(rows))
-      equal(data.find(row => row.mirror_topic_name === 'state-orders')?.group_offsets[0]?.repeated_records, 300)
+      // The response waits only briefly for the report to be stored.
+      await eventually(async () => {
+        const { data } = (await at.node.rest.call('GET', '/links/state/failover-report')) as FailoverReportData
+        equal(warningsOf(data), warningsOf(rows))
+        equal(data.find(row => row.mirror_topic_name === 'state-orders')?.group_offsets[0]?.repeated_records, 300)
+      })
     },
   },
   idle: {

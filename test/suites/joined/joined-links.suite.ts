@@ -187,7 +187,8 @@ test('a drill passes, and its canary leaves nothing on the Kafka brokers', { ski
   await there.createTopic('drilled', { partitions: 2 })
   await there.produce('drilled', { generate: { count: 20 }, transaction: { id: 'drilled', end: 'commit' } })
   await there.call('admin-groups', { op: 'alter-offsets', group: 'drillers', offsets: { 'drilled-0': 0 } })
-  const configs = 'consumer.offset.sync.ms=1000,recovery.point.objective.ms=60000'
+  const configs =
+    'consumer.offset.sync.ms=1000,recovery.point.objective.ms=60000,mirror.failover.source.timeout.ms=5000'
   await cli(
     `link create standby --source-bootstrap-server ${there.bootstrap} --topics drilled --groups drillers --config ${configs}`,
   )

@@ -24,6 +24,7 @@ const syncs = {
   'consumer.offset.sync.ms': '2000',
   // Paused mirrors and open transactions hold the recovery point back, and the log start offsets trail it this long.
   'consumer.offset.rewind.max.ms': '3000',
+  'mirror.failover.source.timeout.ms': '3000',
   'consumer.offset.group.filters': '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}',
 }
 

@@ -5,20 +5,9 @@ import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
 import type { TopicSide } from './topic-side.ts'
 
-/**
- * A failover treats a source that is silent for 800 ms as dead, and a drill rightly reports that. A busy machine can
- * stall a process for longer, so this repeats a run whose result has that cause.
- */
-export async function withPromptSource<T>(run: () => Promise<T>, attempts = 4): Promise<T> {
-  const result = await run()
-  const wasSilent = /LAG_OUTDATED|no response within (800 ms|3 s)/.test(JSON.stringify(result))
-  return wasSilent && attempts > 1 ? await withPromptSource(run, attempts - 1) : result
-}
-
-/** Rejects unless the command exits with `code`. Set `attempts` to 1 if the lag is meant to be outdated. */
-export async function drill(node: LockstepNode, options: string, code = 0, attempts?: number): Promise<DrillReport> {
-  const args = `drill ${options} -o json`.split(' ')
-  const result = await withPromptSource(() => lockstepAt(node.rest.origin, args), attempts)
+/** Rejects unless the command exits with `code`. */
+export async function drill(node: LockstepNode, options: string, code = 0): Promise<DrillReport> {
+  const result = await lockstepAt(node.rest.origin, `drill ${options} -o json`.split(' '))
   equal(result.code, code, `drill ${options}\n${result.out}${result.err}`)
   return JSON.parse(result.out)
 }

@@ -63,6 +63,7 @@ class GroupLink {
     const configs = {
       'consumer.offset.sync.enable': 'true',
       'consumer.offset.sync.ms': '1000',
+      'mirror.failover.source.timeout.ms': '3000',
       'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
     }
     const link = await MirrorLink.create(site.node, name, { bootstrap: site.source.bootstrap, configs })

@@ -22,7 +22,7 @@ interface CanaryRequest {
 const GROUP_FILTERS = 'consumer.offset.group.filters'
 /** The properties of the original link that shape a mirror or its failover. */
 const COPIED =
-  /^(consumer\.offset\.|topic\.config\.sync\.|mirror\.(replication\.factor|start\.offset\.spec|keep\.retention|max\.bytes))/
+  /^(consumer\.offset\.|topic\.config\.sync\.|mirror\.(replication\.factor|start\.offset\.spec|keep\.retention|failover\.|max\.bytes))/
 const COPYING = ['NOT_CAUGHT_UP', 'LAGGING', 'VISIBLE_FILLERS']
 const POLL_MS = 500
 /** How long the failover's request is repeated while the link coordinator changes. */

@@ -8,7 +8,7 @@ import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
-import { takesRecoveryPoints } from '../../config/recovery-configs.ts'
+import { SOURCE_TIMEOUT_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -37,12 +37,10 @@ type Context = Pick<
   'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime' | 'undisturbed' | 'journal'
 >
 
-/** A source that has not responded by then counts as dead. */
-const FIRST_RESPONSE_MS = 800
-/** The limit for a source that responds. A sync takes about five round trips. */
-const SYNC_MS = 3000
+/** The limit for a source that responds, as a multiple of the first response's. A sync takes about five round trips. */
+const SYNC_FACTOR = 3.75
 /** How much of that the wait for pending transactional commits may take. */
-const STABLE_MS = 1000
+const STABLE_FACTOR = 1.25
 const NAMED_GROUPS_MAX = 10
 
 interface FinalSync {
@@ -62,11 +60,11 @@ export async function syncOffsetsForFailover(
 ): Promise<FinalSync> {
   const scope = scopeOf(context, link, topics)
   if (!scope) return { report: row => row }
-  const { mirrors, states, partsOf } = scope
+  const { mirrors, states, partsOf, responseMs } = scope
   // This wait would use up the time limits of the sync. The stop needs it anyway.
   if (context.desired.groupsWrittenBy(link.linkId).length > 0) await context.undisturbed()
   const sequence = states.nextSequence()
-  const upkeep = withDeadline(context.clock, FIRST_RESPONSE_MS, signal =>
+  const upkeep = withDeadline(context.clock, responseMs, signal =>
     Promise.all(partsOf(signal).map(parts => keepGroupOffsets(parts, mirrors, { checksAll: true }))),
   ).catch(error => context.logger.warn('group offsets were not synced before a failover', { error: messageOf(error) }))
   const unstable: UnstableError[] = []
@@ -156,7 +154,7 @@ function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly stri
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
   const partsOf = (signal: AbortSignal) =>
     groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))
-  return { mirrors, source, configs, states: groupStates, partsOf }
+  return { mirrors, source, configs, states: groupStates, partsOf, responseMs: configs.must(SOURCE_TIMEOUT_KEY) }
 }
 
 /**
@@ -165,7 +163,7 @@ function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly stri
  */
 async function whileSourceResponds(
   { clock }: Context,
-  { source, mirrors, states, configs, partsOf }: NonNullable<ReturnType<typeof scopeOf>>,
+  { source, mirrors, states, configs, partsOf, responseMs }: NonNullable<ReturnType<typeof scopeOf>>,
   work: (parts: GroupOffsetsParts) => Promise<void>,
 ): Promise<string | undefined> {
   const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
@@ -173,16 +171,16 @@ async function whileSourceResponds(
   const members = states.points
     .members()
     .filter(({ mirrorTopic, state }) => names.has(mirrorTopic) || state === 'STOPPED')
-  const stable = { topics: sourcePartitions(mirrors), timeoutMs: STABLE_MS }
+  const stable = { topics: sourcePartitions(mirrors), timeoutMs: STABLE_FACTOR * responseMs }
   const rounds: Promise<unknown>[] = []
   const onRead = (): void => {
     if (!takesRecoveryPoints(configs)) return
     const begin = (signal: AbortSignal) => states.points.begin(members, { source, signal })
-    rounds.push(withDeadline(clock, FIRST_RESPONSE_MS, begin).catch(() => {}))
+    rounds.push(withDeadline(clock, responseMs, begin).catch(() => {}))
   }
   try {
-    return await withDeadline(clock, SYNC_MS, async signal => {
-      await withDeadline(clock, FIRST_RESPONSE_MS, probe => source.describeTopics(oneTopic, probe).catch(unlessRefusal))
+    return await withDeadline(clock, SYNC_FACTOR * responseMs, async signal => {
+      await withDeadline(clock, responseMs, probe => source.describeTopics(oneTopic, probe).catch(unlessRefusal))
       const results = await Promise.allSettled(partsOf(signal).map(parts => work({ ...parts, onRead, stable })))
       const failed = results.find(result => result.status === 'rejected')
       return failed && messageOf(failed.reason)

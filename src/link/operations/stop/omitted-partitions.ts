@@ -6,6 +6,7 @@
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -13,8 +14,6 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { queryTopics } from '../../tasks/query-topics.ts'
 
-/** A source that has not responded by then counts as dead, and the result of the last partition sync applies. */
-const RESPONSE_MS = 800
 const OUTDATED_LAG = 'The source does not respond, so the lag is as of its last response and omits any later records.'
 
 /**
@@ -31,9 +30,10 @@ export async function findOmittedPartitions(
   const counts = new Map(mirrors.map(({ mirrorTopic }) => [mirrorTopic, link?.mirror(mirrorTopic)?.sourcePartitions]))
   const source = link?.health.state === 'ACTIVE' ? link.source : undefined
   let isSilent = link?.health.state === 'UNAVAILABLE'
-  if (source && mirrors.length > 0) {
+  if (link && source && mirrors.length > 0) {
     const names = mirrors.map(({ sourceTopic }) => sourceTopic)
-    const response = await withDeadline(clock, RESPONSE_MS, signal =>
+    // Without a response, the result of the last partition sync applies.
+    const response = await withDeadline(clock, link.configs.must(SOURCE_TIMEOUT_KEY), signal =>
       queryTopics(names, some => source.describeTopics(some, signal), signal),
     ).catch(() => undefined)
     isSilent = !response || (response.found.length === 0 && response.errors.length > 0)

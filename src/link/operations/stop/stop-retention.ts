@@ -6,6 +6,7 @@ import { RETENTION_KEYS, retentionLimits } from '../../../core/retention-limits.
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -17,9 +18,6 @@ import type { ActionResult } from './mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>
 
-/** A source that has not responded by then counts as dead. */
-const SOURCE_MS = 800
-
 /**
  * Reads the source's retention before a failover. It may have grown since the last sync, which skips paused mirrors. It
  * never fails the failover, which then relies on the synced values.
@@ -29,13 +27,20 @@ export async function readSourceRetention(
   { linkId }: LinkRecord,
   topics: readonly string[],
 ): Promise<void> {
-  const { source, status, health } = context.runtime(linkId) ?? {}
+  const { source, status, health, configs: ofLink } = context.runtime(linkId) ?? {}
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
-  if (!source || !status || health?.state === 'FAILED' || health?.state === 'UNAVAILABLE' || mirrors.length === 0)
+  if (
+    !source ||
+    !status ||
+    !ofLink ||
+    health?.state === 'FAILED' ||
+    health?.state === 'UNAVAILABLE' ||
+    mirrors.length === 0
+  )
     return
   const names = mirrors.map(({ sourceTopic }) => sourceTopic)
   try {
-    const [described, view] = await withDeadline(context.clock, SOURCE_MS, signal =>
+    const [described, view] = await withDeadline(context.clock, ofLink.must(SOURCE_TIMEOUT_KEY), signal =>
       Promise.all([source.describeTopicConfigs(names, signal, RETENTION_KEYS), status.recent()]),
     )
     for (const mirror of mirrors) {

@@ -57,7 +57,7 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
   'They time a request, a retry or a periodic task.': [
     [
       /^availability\.|timeout\.ms$(?<!^(schema|sasl|local|socket)\..*)|^replica\.(fetch\.(min|wait|backoff)|socket\.receive)/,
-      10,
+      11,
     ],
     'retry.backoff.ms',
     'metadata.max.age.ms',
