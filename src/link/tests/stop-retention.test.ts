@@ -85,6 +85,21 @@ for (const joined of [false, true])
     deepEqual([row?.errorMessage, override()], [null, '-1'])
   })
 
+test('a repeated failover warns that it is too late to keep the retention of a released topic', async t => {
+  const { fixture, override } = await mirroring(t, { joined: true })
+  const request = { selection: { names: ['orders'] }, validateOnly: false }
+  fixture.process.failNext('hand over', new Error('no controller'))
+  await fixture.engine.alterMirrors('west', 'failover', request)
+  fixture.process.failNext('hand over', undefined)
+  const topic = fixture.cluster.topicNamed('orders')
+  ok(topic)
+  // The first request has released the topic, so the fence leaves its configs alone from now on.
+  Object.defineProperty(topic, 'configs', { get: () => new Map([['retention.ms', WEEK]]), set() {} })
+  const [row] = await fixture.engine.alterMirrors('west', 'failover', { ...request, keepRetention: true })
+  match(textsOf(row?.warnings).join(), /--keep-retention has not changed.*retention\.ms=-1/)
+  deepEqual([row?.errorMessage, override()], [null, WEEK])
+})
+
 test('standalone: a default that was shortened while the source was down does not apply', async t => {
   const { fixture, act, override } = await mirroring(t)
   equal(override(), undefined)

@@ -30,7 +30,7 @@ import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { passEndMarkers } from './end-markers.ts'
 import { partitionsToKeep } from './retry-window.ts'
 import { splitWritersOf } from './split-transactions.ts'
-import { protectRetention, retentionAtRisk } from './stop-retention.ts'
+import { protectRetention, retentionAtRisk, unprotectedWarnings } from './stop-retention.ts'
 
 export type StopContext = Pick<
   OperationContext,
@@ -92,7 +92,9 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   await phase.begin('record STOPPED')
   const retryWindow = keptPartitions.size > 0 ? { plan, sinceMs: context.clock.nowMs() } : undefined
   const denied = keptDenyWarnings(context.desired, context.destination.fence, context.changes.current(id))
-  const warnings = distinct([...handOver.warnings, ...noticed, ...coded('WRITES_REFUSED', ...denied)])
+  const unprotected =
+    begun?.handOver && begun.keepsRetention ? unprotectedWarnings(context, context.changes.current(id)) : []
+  const warnings = distinct([...handOver.warnings, ...unprotected, ...noticed, ...coded('WRITES_REFUSED', ...denied)])
   const point = stopping?.recovery?.rewinds ? ` with the recovery point of ${pointText(stopping.recovery.pointMs)}` : ''
   const suffix = warnings.length === 0 ? '' : `; ${textsOf(warnings).join('; ')}`
   const record = await context.changes.transition(

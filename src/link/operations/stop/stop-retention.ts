@@ -4,7 +4,7 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { RETENTION_KEYS, retentionLimits } from '../../../core/retention-limits.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { coded, type Warning, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
@@ -72,6 +72,17 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
     if (isUnknown || (config && !isUnlimited)) overrides.set(key, '-1')
   }
   if (overrides.size > 0) await topicConfigs.alter(record.topicId, overrides)
+}
+
+/** For a repeated stop. If an earlier attempt has released the topic, the fence no longer changes its configs. */
+export function unprotectedWarnings({ destination }: Context, { topicId, mirrorTopic }: MirrorRecord): Warning[] {
+  const limited = RETENTION_KEYS.filter(key => (destination.topicConfig(topicId, key)?.value ?? '-1') !== '-1')
+  return coded(
+    'RETENTION_DELETES',
+    limited.length > 0 &&
+      `--keep-retention has not changed the retention of "${mirrorTopic}". ` +
+        `To keep its records, set ${limited.map(key => `${key}=-1`).join(' and ')} on the topic.`,
+  )
 }
 
 /**
