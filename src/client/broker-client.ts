@@ -15,7 +15,7 @@ import {
   listOffsets,
   offsetForLeaderEpoch,
   type ProducerState,
-  writeAbortMarkers,
+  writeEndMarkers,
 } from './partition-requests.ts'
 import { type Connections, perBroker } from './shared-requests.ts'
 
@@ -39,7 +39,7 @@ export class BrokerClient {
     this.findRecord = perBroker(connections, findRecords)
     this.endOfEpoch = perBroker(connections, offsetForLeaderEpoch)
     this.#describeProducers = perBroker(connections, describeProducers)
-    this.abortTransaction = perBroker(connections, writeAbortMarkers)
+    this.abortTransaction = perBroker(connections, writeEndMarkers)
     this.#describeConfig = perBroker(connections, describeConfig)
     this.deniesWrites = perBroker(connections, describeWriteDenial)
     this.#fetch = perBroker(connections, fetchPartitions)

@@ -150,14 +150,15 @@ export const describeProducers: SharedApi<TopicPartition, ProducerState[]> = {
   },
 }
 
-/** The leader responds when all in-sync replicas have the marker. */
-export const writeAbortMarkers: SharedApi<TopicPartition & { producer: ProducerState }, void> = {
+/** Writes an ABORT marker, unless `commits` is set. The leader responds when all in-sync replicas have it. */
+export const writeEndMarkers: SharedApi<TopicPartition & { producer: ProducerState; commits?: true }, void> = {
   keyOf,
-  variantOf: ({ producer }) => `${producer.producerId} ${producer.producerEpoch} ${producer.coordinatorEpoch}`,
+  variantOf: ({ producer, commits }) =>
+    `${producer.producerId} ${producer.producerEpoch} ${producer.coordinatorEpoch} ${commits}`,
   async send(connection, items) {
-    const [{ producer }] = items
+    const [{ producer, commits = false }] = items
     const coordinatorEpoch = Math.max(0, producer.coordinatorEpoch)
-    const markers = [{ ...producer, coordinatorEpoch, transactionResult: false, topics: partitionIndexesOf(items) }]
+    const markers = [{ ...producer, coordinatorEpoch, transactionResult: commits, topics: partitionIndexesOf(items) }]
     const { response } = await connection.send(WriteTxnMarkersApi, { markers })
     return entriesOf('WriteTxnMarkers', response.markers[0]?.topics ?? [])
   },

@@ -27,6 +27,7 @@ const LINES_MAX: Readonly<Record<DeletionReason, number>> = {
   source_divergence: Infinity,
   lost_marker: Infinity,
   restore: Infinity,
+  never_visible: Infinity,
   foreign_markers: Infinity,
   brokers_log_end: Infinity,
   follower_rewind: Infinity,

@@ -47,6 +47,8 @@ export type TruncationEvidence =
   | { readonly reason: 'source_divergence'; readonly sharedEnd: number; readonly policy: TruncationPolicy }
   /** The source has deleted the marker of a transaction, and the mirror has no offset for one. */
   | { readonly reason: 'lost_marker'; readonly transactionStart: number; readonly policy: TruncationPolicy }
+  /** The leader has shown the log to consumers and followers only up to this offset. */
+  | { readonly reason: 'never_visible'; readonly visibleEnd: number }
   /** The divergence point that an operator's restore or repair has recorded. */
   | { readonly reason: 'restore'; readonly recordedOffset: number }
   /** The log was read from `firstOffset` to its last batch, and had this many data records there. */
@@ -236,6 +238,8 @@ function lowestEnd(evidence: TruncationEvidence): number | undefined {
       return evidence.policy === 'truncate' ? evidence.sharedEnd : undefined
     case 'lost_marker':
       return evidence.policy === 'truncate' ? evidence.transactionStart : undefined
+    case 'never_visible':
+      return evidence.visibleEnd
     case 'restore':
       return evidence.recordedOffset
     case 'foreign_markers':

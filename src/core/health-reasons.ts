@@ -337,6 +337,23 @@ const rows = {
     hasOwnCheck: true,
     isAdvisory: true,
   },
+  NO_CONSISTENT_CUT: {
+    level: 'DEGRADED',
+    words: 'without a consistent cut',
+    cause:
+      'A [consistency set](../exactly-once.md) has no cut that is known to be valid, so its failover may fall back.',
+    remedy: 'Remove the cause that the message names.',
+    appliesTo: 'unstopped',
+    isAdvisory: true,
+  },
+  CUT_STALLED: {
+    level: 'DEGRADED',
+    words: 'held back at an old cut',
+    cause: 'The cut of a consistency set is 30 seconds old, so its mirrors show no new records.',
+    remedy: 'Remove the cause that the message names.',
+    appliesTo: 'following',
+    isAdvisory: true,
+  },
   LAGGING: {
     level: 'DEGRADED',
     words: 'lagging',

@@ -33,6 +33,8 @@ export const warningCodes = {
   ENDS_WITH_MARKER:
     'A partition ends with a marker, so a reader that waits for a record at its last offset does not finish.',
   SPLIT_TRANSACTIONS: 'The failover may have kept only a part of some transactions.',
+  CUT_NOT_USED: 'The failover of a consistency set falls back, so its application does not continue exactly once.',
+  RECORDS_EXPORTED: 'The failover has exported and dropped the records beyond a consistent cut.',
   OPEN_TRANSACTIONS: 'The source has open transactions, or they could not be listed.',
   RETENTION_DELETES: 'Retention deletes records soon after the stop, or its effect is unknown.',
   TRUNCATION: 'A restore or repair truncates more than the divergent records, or exports them.',

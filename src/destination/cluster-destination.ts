@@ -21,6 +21,7 @@ import type {
   DestinationAdmin,
   DestinationTopic,
   DestinationTopicConfig,
+  HoldBack,
 } from '../link/ports/index.ts'
 import { configLayers, effectiveTopicConfig } from '../metadata/config-resolution.ts'
 import type {
@@ -61,7 +62,7 @@ export interface ClusterDestinationOptions {
   /** The server's properties file: defaults of topic configs come from it. */
   readonly file: ReadonlyMap<string, string>
   readonly controller: Controller
-  readonly replicas: Pick<ReplicaSet, 'lookup' | 'clock' | 'flushSoon' | 'storageFailed'>
+  readonly replicas: Pick<ReplicaSet, 'lookup' | 'clock' | 'flushSoon' | 'storageFailed'> & { readonly held?: HoldBack }
   readonly groupOffsetRetentionMs: () => number
   /** `authorizer.class.name` is set: ACLs have an effect. */
   readonly hasAuthorizer: boolean
@@ -120,6 +121,10 @@ export abstract class ClusterDestination implements ImageSubscriber {
     this.#growTopic = topicGrowths(options.controller)
     this.#alterConfigs = configAlterations(options.controller)
     this.#alterGroupConfigs = configRequests(options.controller, { validateOnly: false }, ConfigResourceType.GROUP)
+  }
+
+  get holdBack(): HoldBack | undefined {
+    return this.#options.replicas.held
   }
 
   get clusterId(): string {

@@ -10,6 +10,7 @@ import {
   MirrorLogConflict,
   type MirrorLogState,
   type OpenTransaction,
+  type TransactionId,
 } from '../link/ports/index.ts'
 import { hasProducerState } from '../protocol/batches/reset-marker.ts'
 import { isAppendConflict } from '../replica/log-failure.ts'
@@ -124,6 +125,14 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
 
   openTransactions(): readonly OpenTransaction[] {
     return this.#current().mirror.openTransactions()
+  }
+
+  dropHidden(offset: number): Promise<void> {
+    return this.#withDiskSlot(async () => void (await conflicts(this.#current().mirror.dropHidden(offset))))
+  }
+
+  commitTransactions(committed: readonly TransactionId[]): Promise<void> {
+    return this.#withDiskSlot(() => conflicts(this.#current().mirror.commitTransactions(committed)))
   }
 
   abortOpenTransactions(forwardingKey?: string): Promise<readonly OpenTransaction[]> {

@@ -15,6 +15,7 @@ import {
   type HandOver,
   type HandOverPreviews,
   type HandOverRequest,
+  MirrorLogConflict,
 } from '../link/ports/index.ts'
 import { isForwardedBy, localProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import type { KafkaLog, LockstepLog } from './producer-logs.ts'
@@ -64,6 +65,11 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
     refusal: async () => undefined,
     interrupt() {},
     deposeOtherNodes: async topicId => await cluster.brokers?.deposeOtherNodes(topicId),
+    async dropHidden(topicId, partition, offset) {
+      const log = await cluster.openLog(topicId, partition)
+      if (log.ledBy !== 'node') throw new MirrorLogConflict(`a Kafka broker leads partition ${partition} now`)
+      await log.dropHidden(offset)
+    },
     prepare: request => prepare(cluster, request),
     async retriedPartitions(topicId, partitions, forwardingKey) {
       const retried = await mapAll(partitions, partition =>
@@ -100,6 +106,8 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
   const unprotected = unprotectedProducers(cluster, logs)
 
   await phase.begin('abort open transactions')
+  const { committed = [] } = request
+  if (committed.length > 0) await mapAll(logs, ({ log }) => log.commitTransactions(committed))
   await mapAll(logs, ({ log }) => log.abortOpenTransactions(forwardingKey))
   await phase.barrier()
   await mapAll(logs, opened => resetProducers(cluster, topicId, opened))

@@ -55,6 +55,7 @@ import { type OperationContext, recording, requireLink } from './runtime/operati
 import { ThrottledCreations } from './runtime/throttled-creations.ts'
 import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
 import { Coordinatorship } from './state/coordinatorship.ts'
+import { topicHolds } from './state/cut-holds.ts'
 import { DesiredState } from './state/desired-state.ts'
 import { KeyedQueues } from './state/keyed-queues.ts'
 import { LinkChanges } from './state/link-changes.ts'
@@ -305,7 +306,7 @@ export class Engine implements api.LinkEngine {
 
   describeFailover(link: string): api.FailoverView {
     const context = this.#readable()
-    return failoverView(context.desired, requireLink(context, link).linkId, record => lagViews(context, record))
+    return failoverView(context, requireLink(context, link).linkId, record => lagViews(context, record))
   }
 
   listSubjects(link: string): readonly api.SubjectView[] {
@@ -357,9 +358,10 @@ export class Engine implements api.LinkEngine {
       this.events.emitChangesOf(change, () => this.#desired.apply(change))
       if (change.kind === 'unreadable' || change.kind === 'garbage')
         this.#context.logger.error('a state record cannot be read', { reason: change.reason })
-      // Epoch and recovery records are frequent, and need no reconciliation.
-      if (!['source-epochs', 'recovery', 'coordinator', 'reserved-ids'].includes(change.kind)) matters = true
+      // Epoch, recovery and cut records are frequent, and need no reconciliation.
+      if (!['source-epochs', 'recovery', 'cut', 'coordinator', 'reserved-ids'].includes(change.kind)) matters = true
     }
+    if (this.#unsubscribe) this.#holdBack()
     if (matters) this.forwarding.recordsChanged()
     if (!matters || !this.#unsubscribe) return
     void this.#reconciler.run()
@@ -368,8 +370,13 @@ export class Engine implements api.LinkEngine {
 
   /** From now on this node mirrors the partitions that it leads, whether or not it is the link coordinator. */
   #replayed(): void {
+    this.#holdBack()
     this.#unsubscribe = this.#options.destination.onTopicsChanged(() => void this.#reconciler.run())
     void this.#reconciler.run()
+  }
+
+  #holdBack(): void {
+    this.#options.destination.holdBack?.set(topicHolds(this.#desired))
   }
 
   #began(): void {

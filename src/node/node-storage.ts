@@ -7,16 +7,20 @@ import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import { randomUuid, type Uuid } from '../core/uuid.ts'
 import { stateTopicName } from '../destination/state-topic.ts'
+import { formatCheckpoint, parseCheckpoint } from '../log/checkpoint-file.ts'
 import type { DiskMonitor } from '../log/disk-monitor.ts'
+import { loadText, saveFile } from '../log/file-system.ts'
 import { LogStore } from '../log/log-store.ts'
 import { loadMetaProperties } from '../log/meta-properties.ts'
 import type { NodeFileSystem } from '../log/node-file-system.ts'
 import { CLUSTER_METADATA_TOPIC } from '../metadata/topic-names.ts'
+import type { HeldTopicsFile } from '../replica/held-topics.ts'
 import type { ReplicaPeers } from '../replica/replica-peers.ts'
 import { ReplicaSet } from '../replica/replica-set.ts'
 import { SEGMENT_SHARE } from '../replica/tail/local-limit.ts'
 import { lockDirectory } from './directory-lock.ts'
 import type { NodeSettings } from './settings.ts'
+import { SettingsError } from './settings-error.ts'
 import type { Startup } from './startup.ts'
 
 /** Of the file system and the settings of a node. */
@@ -66,24 +70,26 @@ export async function openStore(
 }
 
 /** To be subscribed to the controller before everything else. `peers` of a joined node. */
-export function makeReplicas(
+export async function makeReplicas(
   {
     settings,
+    fs,
     store,
     disk,
     peers,
     clock,
     logger,
-  }: Omit<StorageOptions, 'fs'> & {
+  }: StorageOptions & {
     readonly store: LogStore
     readonly disk: DiskMonitor
     readonly peers?: ReplicaPeers
   },
   startup: Startup,
-): ReplicaSet {
+): Promise<ReplicaSet> {
   const replicas = new ReplicaSet({
     brokerId: settings.nodeId,
     logs: store,
+    heldTopics: await openHeldTopics(fs, `${settings.dataDirectory}/lockstep-held-topics`),
     file: settings.kafka,
     refusesDamage: topic => topic === stateTopicName,
     storageFailed: error => disk.report(error),
@@ -93,4 +99,13 @@ export function makeReplicas(
   })
   startup.onStop('replicas', () => replicas.close())
   return replicas
+}
+
+async function openHeldTopics(fs: NodeFileSystem, path: string): Promise<HeldTopicsFile> {
+  const lines = parseCheckpoint((await loadText(fs, path)) ?? formatCheckpoint([]), 1)
+  if (!lines)
+    throw new SettingsError([
+      `${path} is damaged. Delete it and start the node. Its consistency sets then lose their cuts for a few seconds`,
+    ])
+  return { topicIds: lines.flat(), save: topicIds => saveFile(fs, path, formatCheckpoint(topicIds)) }
 }

@@ -74,10 +74,10 @@ export interface ReadSnapshot {
 }
 
 /**
- * End of what this fetch may see: followers everything, consumers up to the high watermark or the last stable offset.
+ * End of what this fetch may see: followers all that is not held back, consumers up to the high watermark or the last stable offset.
  */
 export function boundOf(partition: Replica, query: Pick<FetchQuery, 'replicaId' | 'isolation'>): number {
-  if (ofFollower(query)) return partition.log.logEndOffset
+  if (ofFollower(query)) return partition.visibleEnd
   return query.isolation === 'read_committed' ? partition.lastStableOffset : partition.highWatermark
 }
 

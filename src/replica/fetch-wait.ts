@@ -68,6 +68,8 @@ function needsResponse(snapshot: ReadSnapshot, query: FetchQuery): boolean {
   )
 }
 
-/** An estimate: bytes appended since the read, if the readable end has moved at all. */
+/** An estimate: bytes appended since the read, if the readable end has moved at all. It can also pass older bytes. */
 const newBytes = (snapshot: ReadSnapshot, query: FetchQuery): number =>
-  boundOf(snapshot.partition, query) > snapshot.bound ? snapshot.partition.appendedBytes - snapshot.appendedBytes : 0
+  boundOf(snapshot.partition, query) > snapshot.bound
+    ? Math.max(1, snapshot.partition.appendedBytes - snapshot.appendedBytes)
+    : 0

@@ -21,7 +21,7 @@ export const offsetSpec = {
 export interface OffsetQuery {
   /** A special timestamp, or milliseconds since 1970. */
   readonly timestamp: bigint
-  /** 'log_end' for followers and debugging tools, which may see everything. */
+  /** 'log_end' for followers and debugging tools, which see all that is not held back. */
   readonly visibility: 'read_uncommitted' | 'read_committed' | 'log_end'
   /** -1 if the request omits it. */
   readonly currentLeaderEpoch: number
@@ -73,7 +73,7 @@ export async function findOffset(partition: Replica, request: OffsetQuery): Prom
 }
 
 function visibleEnd(partition: Replica, { visibility }: OffsetQuery): number {
-  if (visibility === 'log_end') return partition.log.logEndOffset
+  if (visibility === 'log_end') return partition.visibleEnd
   return visibility === 'read_committed' ? partition.lastStableOffset : partition.highWatermark
 }
 

@@ -5,6 +5,7 @@
 import type { Clock } from '../core/clock.ts'
 import type { StartEvidence, TruncationEvidence } from '../core/evidence.ts'
 import type { LostRange } from '../core/lost-range.ts'
+import { isAmong, type TransactionId } from '../core/transaction-id.ts'
 import { LogError } from '../log/log-error.ts'
 import type { OpenTransaction } from '../log/producer-state.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
@@ -24,6 +25,8 @@ export interface MirrorState {
   readonly logEndOffset: number
   readonly highWatermark: number
   readonly lastStableOffset: number
+  /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
+  readonly visibleEnd?: number
   readonly leaderEpoch: number
   /** No batch on disk, not even below the log start. */
   readonly isEmpty: boolean
@@ -66,6 +69,8 @@ export class MirrorWriter {
     const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
     const isEmpty = sizeBytes === 0 && !isPartial
     const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
+    const { isHeldBack, visibleEnd } = this.#partition
+    if (isHeldBack) Object.assign(state, { visibleEnd })
     const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
     if (missingRange)
       Object.assign(state, {
@@ -76,7 +81,7 @@ export class MirrorWriter {
     const { isr, effectiveMinIsr: required } = this.#partition
     if (isr.length >= required) return state
     const { followerEnds, assignment } = this.#partition
-    const replicatedEnd = Math.min(...assignment.isr.map(id => followerEnds.get(id) ?? logEndOffset))
+    const replicatedEnd = Math.min(...assignment.isr.map(id => followerEnds.get(id) ?? visibleEnd))
     return { ...state, underMinIsr: { inSync: isr.length, required, replicatedEnd } }
   }
 
@@ -147,7 +152,6 @@ export class MirrorWriter {
    * start a new leader epoch.
    */
   async truncate(wanted: number, evidence: TruncationEvidence): Promise<MirrorState> {
-    const { log } = this.#partition
     // A broker's log ends with a whole batch, and no broker may be in sync to confirm that.
     const offset = evidence.reason === 'brokers_log_end' ? wanted : await this.#endOfBatchesBelow(wanted)
     return await this.#write(async () => {
@@ -156,12 +160,23 @@ export class MirrorWriter {
           'conflict',
           `${this.#partition.name} can be truncated to ${offset} only in a new leader epoch`,
         )
-      const { leaderEpoch } = this.#partition
-      await truncateFrom(this.#partition, wanted, evidence, { leaderEpoch, batchStart: offset })
-      // The truncation may have removed the start of the current epoch. Followers need it to find the divergence point.
-      if ((log.latestEpoch ?? -1) < leaderEpoch) await log.assignEpochStart(leaderEpoch, log.logEndOffset)
-      this.#partition.truncated()
+      await this.#truncate(wanted, evidence, offset)
     })
+  }
+
+  /** Truncates records that were held back. No follower has them, so that needs no new leader epoch. */
+  dropHidden(offset: number): Promise<MirrorState> {
+    return this.#write(() =>
+      this.#truncate(offset, { reason: 'never_visible', visibleEnd: this.#partition.visibleEnd }, offset),
+    )
+  }
+
+  async #truncate(wanted: number, evidence: TruncationEvidence, batchStart: number): Promise<void> {
+    const { log, leaderEpoch } = this.#partition
+    await truncateFrom(this.#partition, wanted, evidence, { leaderEpoch, batchStart })
+    // The truncation may have removed the start of the current epoch. Followers need it to find the divergence point.
+    if ((log.latestEpoch ?? -1) < leaderEpoch) await log.assignEpochStart(leaderEpoch, log.logEndOffset)
+    this.#partition.truncated()
   }
 
   /** Call it before the producers are read or a batch is appended. Rejects with PartitionUnavailable. */
@@ -171,6 +186,15 @@ export class MirrorWriter {
 
   openTransactions(): readonly OpenTransaction[] {
     return this.#partition.log.openTransactions()
+  }
+
+  /** Appends a COMMIT marker for each of these transactions that is open. */
+  async commitTransactions(committed: readonly TransactionId[]): Promise<void> {
+    await this.completeProducers()
+    await this.#write(async () => {
+      for (const transaction of this.#partition.log.openTransactions())
+        if (isAmong(committed, transaction)) await this.#appendEnd('commit', transaction)
+    })
   }
 
   /**
@@ -183,7 +207,7 @@ export class MirrorWriter {
     await this.completeProducers()
     await this.#write(async () => {
       for (const transaction of this.#partition.log.openTransactions()) {
-        await this.#appendAbort(transaction)
+        await this.#appendEnd('abort', transaction)
         aborted.push(transaction)
       }
       if (this.#partition.assignment.replicas.length === 1)
@@ -278,11 +302,11 @@ export class MirrorWriter {
     return last < now ? last : now
   }
 
-  async #appendAbort(transaction: OpenTransaction): Promise<void> {
+  async #appendEnd(type: 'abort' | 'commit', transaction: OpenTransaction): Promise<void> {
     const { log, leaderEpoch } = this.#partition
     const endOffset = log.logEndOffset
     const marker = buildEndMarker({
-      type: 'abort',
+      type,
       producerId: transaction.producerId,
       producerEpoch: transaction.producerEpoch,
       // Kafka fences a marker whose coordinator epoch is below that of the producer's previous marker.

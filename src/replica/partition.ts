@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import type { LostRange } from '../core/lost-range.ts'
 import type { PartitionImage } from '../metadata/metadata-image.ts'
 import type { FollowerFetch, SentOffsets } from './leading/follower-state.ts'
+import { type Hold, HoldBack } from './leading/hold-back.ts'
 import { InSyncReplicas } from './leading/in-sync-replicas.ts'
 import type { IsrProposal } from './leading/isr-proposal.ts'
 import { type LeaderContext, withoutPeers } from './leading/leader-context.ts'
@@ -22,17 +23,49 @@ export class Partition extends Replica {
   truncations = 0
   readonly #context: LeaderContext
   readonly #replicas: InSyncReplicas
+  readonly #hold: HoldBack
   /** Since when the high watermark has stood still below the log end. */
   #waitingSinceMs: number | undefined
 
   /** Without a `context`, the node is standalone. */
-  constructor(options: ReplicaOptions & { readonly context?: LeaderContext | undefined }) {
+  constructor(
+    options: ReplicaOptions & { readonly context?: LeaderContext | undefined; readonly hold?: Hold | undefined },
+  ) {
     super(options)
     const { brokerId, assignment, context = withoutPeers } = options
     const { logEndOffset } = options.log
     this.#context = context
+    this.#hold = new HoldBack(options.hold, { logEndOffset, highWatermark: this.highWatermark })
     this.#replicas = new InSyncReplicas({ brokerId, assignment, logEndOffset, context })
     this.#advanceHighWatermark()
+  }
+
+  /** The end of what consumers and followers can see. It is the log end, unless the topic is held back. */
+  override get visibleEnd(): number {
+    return Math.min(this.log.logEndOffset, Math.max(this.#hold.limit, this.highWatermark))
+  }
+
+  get isHeldBack(): boolean {
+    return this.#hold.isActive
+  }
+
+  get hiddenBytes(): number {
+    return this.#hold.bytes
+  }
+
+  override get lastStableOffset(): number {
+    return Math.min(super.lastStableOffset, Math.max(this.#hold.stableLimit, this.log.logStartOffset))
+  }
+
+  /** It takes effect between two writes, so that a truncation of hidden records cannot remove a visible one. */
+  holdBack(hold: Hold | undefined): void {
+    void this.writes.run(async () => {
+      if (this.unavailable) return
+      const [visibleEnd, stableEnd] = [this.visibleEnd, this.lastStableOffset]
+      this.#hold.change(hold, this.log.logEndOffset)
+      const hasMoved = this.#advanceHighWatermark()
+      if (hasMoved || this.visibleEnd !== visibleEnd || this.lastStableOffset !== stableEnd) this.changed()
+    })
   }
 
   /** The committed ISR, without members whose removal is in flight. */
@@ -42,7 +75,7 @@ export class Partition extends Replica {
 
   /** False until the high watermark has reached every offset that the previous leader may have exposed (KIP-207). */
   get knowsEnd(): boolean {
-    return this.highWatermark >= Math.min(this.#replicas.epochStart, this.log.logEndOffset)
+    return this.#hold.isKnown && this.highWatermark >= Math.min(this.#replicas.epochStart, this.visibleEnd)
   }
 
   /** The ISR change in flight, if any. */
@@ -101,8 +134,7 @@ export class Partition extends Replica {
 
   /** Why the high watermark cannot advance until the operator acts, with the remedy. Undefined if it can. */
   get commitBlocker(): string | undefined {
-    const { name, isr, effectiveMinIsr, highWatermark } = this
-    const { logEndOffset } = this.log
+    const { name, isr, effectiveMinIsr, highWatermark, visibleEnd: logEndOffset } = this
     const missing = this.assignment.replicas.filter(id => !isr.includes(id))
     const { loss } = this
     if (loss !== undefined) return loss
@@ -158,16 +190,17 @@ export class Partition extends Replica {
    * and offset. Throws PartitionUnavailable if it is no replica, or has a stale broker epoch.
    */
   followerFetched(fetch: FollowerFetch): void {
-    const { logEndOffset } = this.log
-    this.#replicas.fetched(fetch, logEndOffset)
-    const { highWatermark } = this
-    if (this.#replicas.expandBy(fetch.replicaId, { logEndOffset, highWatermark })) this.#context.isrChangeWanted(this)
+    this.#replicas.fetched(fetch, this.visibleEnd)
+    this.#hold.shown(fetch.fetchOffset)
+    const { highWatermark, visibleEnd: logEndOffset } = this
+    if (this.#hold.isKnown && this.#replicas.expandBy(fetch.replicaId, { logEndOffset, highWatermark }))
+      this.#context.isrChangeWanted(this)
     if (this.#advanceHighWatermark()) this.changed()
   }
 
   /** Called periodically. Proposes removing lagging followers, and stops waiting for those that failed to join. */
   checkFollowers(): void {
-    const { logEndOffset } = this.log
+    const { visibleEnd: logEndOffset } = this
     if (this.#replicas.shrink({ logEndOffset, highWatermark: this.highWatermark })) this.#context.isrChangeWanted(this)
     if (this.#advanceHighWatermark()) this.changed()
   }
@@ -191,6 +224,7 @@ export class Partition extends Replica {
   /** Must be called after every append, in the event loop turn in which it completes. */
   appended(bytes: number): void {
     this.countAppended(bytes)
+    this.#hold.appended(this.log.logEndOffset, bytes)
     this.#advanceHighWatermark()
     this.changed()
   }
@@ -214,6 +248,7 @@ export class Partition extends Replica {
   truncated(): void {
     this.truncations++
     this.clampHighWatermark()
+    this.#hold.truncated(this.log.logEndOffset)
     this.tails?.forgetReads(this)
     this.#replicas.truncated(this.log.logEndOffset)
     this.#advanceHighWatermark()
@@ -226,7 +261,7 @@ export class Partition extends Replica {
   }
 
   #advanceHighWatermark(): boolean {
-    const { logEndOffset } = this.log
+    const { visibleEnd: logEndOffset } = this
     const hasMoved =
       this.highWatermark < logEndOffset &&
       // The high watermark must not advance below min.insync.replicas, or an eligible leader replica (KIP-966) could

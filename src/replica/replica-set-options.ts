@@ -3,6 +3,7 @@ import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import type { LogStore } from '../log/log-store.ts'
+import type { HeldTopicsFile } from './held-topics.ts'
 import type { ReplicaPeers } from './replica-peers.ts'
 
 /** Where partition logs come from. */
@@ -23,6 +24,8 @@ export interface ReplicaSetOptions {
   readonly refusesDamage?: (topic: string) => boolean
   /** Receives every failure of an open log. */
   readonly storageFailed?: (error: unknown) => void
+  /** Without it, no hold outlasts the process. */
+  readonly heldTopics?: HeldTopicsFile
   /** Absent on a standalone node, which leads all its partitions. */
   readonly peers?: ReplicaPeers
   readonly clock: Clock

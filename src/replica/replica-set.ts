@@ -28,6 +28,7 @@ import type { AppendContext } from './append-from-client.ts'
 import { BackgroundFlush } from './background-flush.ts'
 import { type FetchQuery, type FetchTarget, followerOf, type PartitionSource } from './fetch-query.ts'
 import { FollowedPartition } from './following/followed-partition.ts'
+import { HeldTopics } from './held-topics.ts'
 import { HostedReplicas, replicaKey } from './hosted-replicas.ts'
 import { Partition } from './partition.ts'
 import { ledElsewhere, PartitionUnavailable, removedReplica } from './partition-unavailable.ts'
@@ -55,6 +56,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   readonly name = 'replica'
   readonly clock: Clock
   readonly deletions: DeletionLog
+  readonly held: HeldTopics
   readonly followerSegments: FollowerSegments | undefined
   readonly #options: ReplicaSetOptions
   readonly #logger: Logger
@@ -75,6 +77,13 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     this.followerSegments = options.peers?.segments
     this.#logger = options.logger.child({ component: 'replica' })
     this.deletions = new DeletionLog({ logger: this.#logger, clock: options.clock })
+    const bytesMax = options.peers?.tails?.bytesMax
+    this.held = new HeldTopics({
+      file: options.heldTopics,
+      partitions: () => this.partitions,
+      bytesMax,
+      logger: this.#logger,
+    })
     this.#settings = new SettingsOfTopics(options)
     this.#reopening = new Reopening(options)
     this.#flush = new BackgroundFlush({
@@ -209,6 +218,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     this.#flush.close()
     this.#reopening.close()
     await this.#peers?.close()
+    await this.held.close()
     const reason = new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'this node is shutting down')
     for (const replica of this.#hosted) {
       await replica.leave(reason)
@@ -257,10 +267,13 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
       return this.#hosted.goOffline(key, new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, message))
     }
     const context = this.#peers?.leadership
-    const replica = leads ? new Partition({ ...options, context }) : new FollowedPartition(options)
+    const hold = this.held.of(topic.id, index)
+    const replica = leads ? new Partition({ ...options, context, hold }) : new FollowedPartition(options)
     if (replica instanceof Partition) await replica.lead(assignment)
     if (this.#closed) return
     this.#hosted.set(key, replica)
+    const newest = this.held.of(topic.id, index)
+    if (replica instanceof Partition && newest !== hold) replica.holdBack(newest)
     if (replica instanceof FollowedPartition) this.#peers?.follow(replica)
     // Recovered data may not be flushed yet. Startup does not wait for that, because it is slow with many logs.
     if (replica.log.flushedOffset < replica.log.logEndOffset) this.#flush.add(replica)

@@ -93,6 +93,11 @@ export abstract class Replica {
     return this.#highWatermark
   }
 
+  /** The end of what a follower can fetch. */
+  get visibleEnd(): number {
+    return this.log.logEndOffset
+  }
+
   /** First offset that a read_committed consumer may not see yet. */
   get lastStableOffset(): number {
     return this.log.lastStableOffset(this.#highWatermark)

@@ -31,6 +31,8 @@ const LAYERS: Record<string, readonly string[]> = {
     'protocol/schema',
     'protocol/errors.ts',
     'protocol/batches',
+    'protocol/coordinator-records',
+    'coordinator/runtime/key-partition.ts',
   ],
   source: ['core', 'protocol', 'network', 'client', 'link/ports/index.ts'],
   destination: ['core', 'protocol', 'network', 'client', 'metadata', 'replica', 'coordinator', 'link/ports/index.ts'],
@@ -131,6 +133,7 @@ const LINK_FOLDERS = [
     'tasks/promotion',
     'tasks/reversal',
   ],
+  ['consistency'],
   ['runtime'],
   ['views'],
   [

@@ -7,6 +7,7 @@ import type { BrokerClient } from '../../client/broker-client.ts'
 import { hasErrorCode } from '../../client/broker-error.ts'
 import type { ProducerState } from '../../client/partition-requests.ts'
 import { messageOf } from '../../core/errors.ts'
+import { isAmong, type TransactionId } from '../../core/transaction-id.ts'
 import { MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../link/ports/index.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
@@ -58,6 +59,21 @@ export class KafkaBrokerLog implements KafkaLog {
     return this.#producers.flatMap(({ producerId, producerEpoch, transactionStart: firstOffset }) =>
       firstOffset === undefined ? [] : [{ producerId, producerEpoch, firstOffset }],
     )
+  }
+
+  /** Rejects below `min.insync.replicas`, because the release would abort what is still open. */
+  async commitTransactions(committed: readonly TransactionId[]): Promise<void> {
+    const { client, placed, topic, partition } = this.#options
+    const open = this.#producers.filter(each => each.transactionStart !== undefined && isAmong(committed, each))
+    for (const producer of open)
+      await client.abortTransaction(placed.leader, { topic, partition, producer, commits: true }).catch(error => {
+        if (!hasErrorCode(error, ErrorCode.NOT_ENOUGH_REPLICAS)) rethrow(error)
+        throw new Error(
+          `${topic}-${partition} has too few in-sync replicas to commit a transaction of the cut. ` +
+            "Restart its brokers, or lower the topic's min.insync.replicas",
+        )
+      })
+    if (open.length > 0) this.#producers = await producersOf(this.#options)
   }
 
   /** Makes the leader append ABORT markers, as a transaction coordinator would. Resolves when they are replicated. */

@@ -31,7 +31,14 @@ const READ_BYTES_MAX = 4 * 1024 * 1024
 
 const NO_LIMITS = retentionLimits(() => undefined)
 
-const ENDING: ReadonlySet<LogOperation['kind']> = new Set(['reclaim', 'start-at', 'abort', 'reset'])
+const ENDING: ReadonlySet<LogOperation['kind']> = new Set([
+  'reclaim',
+  'start-at',
+  'drop-hidden',
+  'commit',
+  'abort',
+  'reset',
+])
 
 const NO_LOG = { logStartOffset: 0, logEndOffset: 0, highWatermark: 0, leaderEpoch: -1, isEmpty: true }
 
@@ -104,6 +111,14 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
       return producersOf(log)
     case 'reset':
       await log.resetProducers(operation.producerIds.map(BigInt))
+      return producersOf(log)
+    case 'drop-hidden':
+      await log.dropHidden(operation.offset)
+      return producersOf(log)
+    case 'commit':
+      await log.commitTransactions(
+        operation.transactions.map(each => ({ ...each, producerId: BigInt(each.producerId) })),
+      )
       return producersOf(log)
     case 'abort': {
       const aborted = await log.abortOpenTransactions()

@@ -23,6 +23,8 @@ export type LogOperation =
   /** This operation and the following ones are allowed only for a stopping mirror. */
   | { readonly kind: 'reclaim' }
   | { readonly kind: 'start-at'; readonly offset: number }
+  | { readonly kind: 'drop-hidden'; readonly offset: number }
+  | { readonly kind: 'commit'; readonly transactions: readonly Omit<WireTransaction, 'firstOffset'>[] }
   | { readonly kind: 'abort' }
   | { readonly kind: 'reset'; readonly producerIds: readonly string[] }
 

@@ -5,7 +5,7 @@
 
 import type { RetentionLimits } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { MirrorLogState, OpenTransaction } from '../../link/ports/index.ts'
+import type { MirrorLogState, OpenTransaction, TransactionId } from '../../link/ports/index.ts'
 import { lockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { LockstepLog } from '../producer-logs.ts'
@@ -71,6 +71,15 @@ export class OtherNodeLog implements LockstepLog {
 
   openTransactions(): readonly OpenTransaction[] {
     return this.#producers.open.map(fromWireTransaction)
+  }
+
+  async dropHidden(offset: number): Promise<void> {
+    await this.#request({ kind: 'drop-hidden', offset })
+  }
+
+  async commitTransactions(committed: readonly TransactionId[]): Promise<void> {
+    const transactions = committed.map(each => ({ ...each, producerId: String(each.producerId) }))
+    await this.#request({ kind: 'commit', transactions })
   }
 
   async abortOpenTransactions(): Promise<readonly OpenTransaction[]> {

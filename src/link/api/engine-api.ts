@@ -7,6 +7,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { Warning } from '../../core/warnings.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { BatchesRequest, BatchesView } from './batches-api.ts'
+import type { ConsistencySetView, FailoverConsistency } from './consistency-api.ts'
 import type { CutoversApi } from './cutover-api.ts'
 import type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
 import type { EventsApi } from './event-api.ts'
@@ -20,6 +21,7 @@ import type { VerificationsApi } from './verification-api.ts'
 
 export { healthLevels } from '../../core/health-reasons.ts'
 export type { GroupSyncState } from '../../core/link-states.ts'
+export type { ConsistencySetView, FailoverConsistency } from './consistency-api.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
 export { cutoverStates } from './cutover-api.ts'
 export type { CutoverGroupView, CutoverSummary } from './cutover-status-api.ts'
@@ -134,6 +136,8 @@ export interface LinkView {
   readonly ownedAcls: number
   /** Absent if the link takes no recovery points, or has no running mirror. */
   readonly recoveryPoint?: RecoveryPointView | undefined
+  /** Absent if the link names none. */
+  readonly consistencySets?: readonly ConsistencySetView[] | undefined
   /** Absent if the link neither syncs schemas nor has subjects to release. */
   readonly schemas?: SchemaSyncView | undefined
   readonly categoryCounts: readonly { readonly category: string; readonly count: number }[]
@@ -302,6 +306,8 @@ export interface AlterMirrorRow {
   readonly offsetSyncMs?: number | undefined
   /** Failover: absent if the link takes no recovery points. */
   readonly recovery?: FailoverRecovery
+  /** Failover: absent unless the topic belongs to a consistency set. */
+  readonly consistency?: FailoverConsistency
   /** Failover: absent if no transaction can have been split. */
   readonly splitTransactions?: SplitTransactions
   /** Failover with schema sync: the time since the last complete sync began. Null if none is known. */

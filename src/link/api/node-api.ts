@@ -66,6 +66,42 @@ export interface TransactionRun {
   readonly timeMs: number
 }
 
+/** The header of one batch. It is a tuple, because nodes exchange thousands of them every second. */
+export type BatchOutline = readonly [
+  kind: 'plain' | 'data' | 'commit' | 'abort',
+  firstOffset: number,
+  endOffset: number,
+  producerId: string,
+  producerEpoch: number,
+]
+
+export interface OutlineRequest {
+  readonly topicId: Uuid
+  readonly partition: number
+  /** The `end` of the previous outline, or -1. */
+  readonly from: number
+}
+
+/** The batches that a partition of a consistency set has received since the previous outline. */
+export interface PartitionOutline {
+  readonly topicId: Uuid
+  readonly partition: number
+  /** False if the outline does not begin at `from`. Its batches then stand for the transactions that are open at `end`. */
+  readonly isContinued: boolean
+  /** Without the batches that have one record and no transaction. */
+  readonly batches: readonly BatchOutline[]
+  readonly end: number
+  readonly logEndOffset: number
+  readonly visibleEnd: number
+  /** The node holds the partition back, also across a restart. */
+  readonly isHeld: boolean
+  /** See `HoldBack.isFull`. */
+  readonly isFull: boolean
+  /** Both as of the last fetch response. */
+  readonly sourceLeaderEpoch: number | null
+  readonly sourceLogStart: number
+}
+
 /** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */
 export interface FetchingHold {
   readonly id: string
@@ -88,6 +124,8 @@ export interface NodeEngine {
   drainForwarding(mirror: MirrorRef, position: number): Promise<void>
   /** The reports of all partitions that the node mirrors. Those of the given topics include their recent writers. */
   reports(withWriters?: readonly Uuid[]): Promise<readonly PartitionReport[]>
+  /** Omits the partitions that the node does not mirror. */
+  outlines(linkId: Uuid, requests: readonly OutlineRequest[]): Promise<readonly PartitionOutline[]>
 }
 
 /** The other nodes of this cluster, according to its metadata. */

@@ -29,6 +29,7 @@ const rows = {
   Reversal: withPeer,
   GroupOffsetUpkeep: { isHidden: true },
   RecoveryPoints: { isHidden: true },
+  ConsistentCuts: { isHidden: true },
   Watchdog: { isHidden: true, isLocal: true },
   SourceActivity: { isHidden: true },
   StrandedRecords: { isHidden: true },

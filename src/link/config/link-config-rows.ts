@@ -17,6 +17,7 @@ import {
 } from '../../core/config-rows.ts'
 import { aclFiltersRow } from './acl-filters.ts'
 import { includeListProblem, prefixProblem, topicListProblem } from './config-values.ts'
+import { setsRow } from './consistency-configs.ts'
 import { nameFiltersRow } from './name-filters.ts'
 import { schemaConfigRows } from './schema-config-rows.ts'
 import { securityConfigRows } from './security-config-rows.ts'
@@ -136,6 +137,12 @@ const syncRows = {
       "Source topics that hold an application's positions, such as offset.storage.topic of Kafka Connect. " +
       'Their mirrors never run ahead of the other mirrors, and wait while one of those is paused or has failed.',
   }),
+  'mirror.consistency.sets': setsRow,
+  'mirror.consistency.hold.max.ms': ms(
+    900_000,
+    'How long records may keep arriving beyond a cut that does not advance. The set then gives up its cut, and shows them.',
+    5000,
+  ),
   'topic.config.sync.ms': ms(5000, 'Interval between topic config syncs.', 1000),
   'topic.config.sync.include': listRow({
     default: defaultIncludedTopicConfigs,

@@ -10,6 +10,7 @@ import type { LinkConfigView } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
 import { isSealed, type SecretBox } from '../ports/index.ts'
 import { configWarnings } from './config-warnings.ts'
+import { setsConflict, setWarnings } from './consistency-configs.ts'
 import { type LinkConfigKey, linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { linkSchema } from './link-schema.ts'
 import { includesType, parseNameFilters, TEXT_BYTES_MAX } from './name-filters.ts'
@@ -85,6 +86,7 @@ export function parseLinkConfigs(
     misusedPrefix(overrides),
     misusedTopicTypes(overrides),
     schemaSyncConflict(overrides),
+    setsConflict(overrides),
   ]
   for (const conflict of conflicts)
     if (conflict && !refused.has(conflict.key)) problems.push(linkError('LINK_CONFIG_INVALID', conflict))
@@ -93,6 +95,7 @@ export function parseLinkConfigs(
     ...securityWarnings(translated.properties, overrides),
     ...configWarnings(overrides),
     ...schemaSyncWarnings(overrides),
+    ...setWarnings(overrides),
     ...startWarnings(translated.properties.get(START_KEY) ?? ''),
     ...translated.warnings,
   ]

@@ -3,6 +3,7 @@
 import { checkStart, checkTruncation, type StartEvidence, type TruncationEvidence } from '../../core/evidence.ts'
 import type { LostRange } from '../../core/lost-range.ts'
 import type { RetentionLimits } from '../../core/retention-limits.ts'
+import { isAmong, type TransactionId } from '../../core/transaction-id.ts'
 import type { KafkaLog, LockstepLog } from '../../destination/producer-logs.ts'
 import { retryingProducerIds } from '../../log/forwarded-producers.ts'
 import { ProducerState } from '../../log/producer-state.ts'
@@ -202,16 +203,32 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     return this.#partition.openTransactions()
   }
 
+  async dropHidden(offset: number): Promise<void> {
+    const { logEndOffset, visibleEnd = logEndOffset } = this.state()
+    await this.truncate(offset, { reason: 'never_visible', visibleEnd })
+  }
+
+  commitTransactions(committed: readonly TransactionId[]): Promise<void> {
+    return this.#end(
+      'commit',
+      this.openTransactions().filter(open => isAmong(committed, open)),
+    )
+  }
+
   async abortOpenTransactions(): Promise<readonly OpenTransaction[]> {
     const open = this.#partition.openTransactions()
-    for (const { producerId, producerEpoch } of open)
-      await this.#process.effect('append abort marker', () => {
-        const { logEndOffset: offset, leaderEpoch } = this.#partition
-        const marker = { producerId, producerEpoch, coordinatorEpoch: 0, offset, timestamp: 0n, leaderEpoch }
-        this.#partition.append(buildEndMarker({ type: 'abort', ...marker }))
-      })
+    await this.#end('abort', open)
     if (!this.#partition.isLedByKafka) this.#partition.producersFrom = this.#partition.logEndOffset
     return open
+  }
+
+  async #end(type: 'abort' | 'commit', open: readonly OpenTransaction[]): Promise<void> {
+    for (const { producerId, producerEpoch } of open)
+      await this.#process.effect(`append ${type} marker`, () => {
+        const { logEndOffset: offset, leaderEpoch } = this.#partition
+        const marker = { producerId, producerEpoch, coordinatorEpoch: 0, offset, timestamp: 0n, leaderEpoch }
+        this.#partition.append(buildEndMarker({ type, ...marker }))
+      })
   }
 
   async lastBatch(): Promise<{ baseOffset: number; lastOffset: number; crc: number } | undefined> {
@@ -272,6 +289,7 @@ export function ledByKafka(log: LockstepLog): KafkaLog {
     openTransactions: () => log.openTransactions(),
     producerIdMax: () => log.producerIdMax(),
     producerIds: () => log.producerIds(),
+    commitTransactions: committed => log.commitTransactions(committed),
     abortOpenTransactions: () => log.abortOpenTransactions(),
   }
 }

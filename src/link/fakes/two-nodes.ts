@@ -168,6 +168,7 @@ export class TwoNodes {
         holdFetching: (...of) => call('hold', service => service.holdFetching(...of)),
         releaseFetching: (...of) => call('release', service => service.releaseFetching(...of)),
         drainForwarding: (...of) => call('drain', service => service.drainForwarding(...of)),
+        outlines: (...of) => call('outlines', service => service.outlines(...of)),
         reports: withWriters => call('reports', service => service.reports(withWriters)),
       }
     }

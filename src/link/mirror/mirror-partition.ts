@@ -206,6 +206,7 @@ export class MirrorPartition implements FetchSink {
       if (!ledger.covers(newEpochs, before)) await ledger.extend(newEpochs, before)
       if (records.length > 0) {
         await appendBatches(log, records, before, verified.nextOffset)
+        metrics.onAppended?.(records)
         metrics.mirroredBytes += verified.bytes
         metrics.mirroredBatches += verified.batches
         metrics.traffic.mirrored(records, batches.receivedMs)
@@ -251,7 +252,8 @@ export class MirrorPartition implements FetchSink {
     return offset > log.state().logStartOffset ? log.raiseLogStart(offset, evidence) : undefined
   }
 
-  #responded({ highWatermark, lastStableOffset, leaderEpoch, sentMs, receivedMs }: FetchedBatches): void {
+  #responded(response: FetchedBatches): void {
+    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, sentMs, receivedMs } = response
     const { log, isolation, metrics, owner, clock } = this.#options
     const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
     const { logEndOffset } = log.state()
@@ -259,6 +261,7 @@ export class MirrorPartition implements FetchSink {
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
     metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset })
     metrics.sourceLeaderEpoch = leaderEpoch
+    metrics.sourceLogStart = Math.max(0, logStartOffset)
     owner.onResponse(metrics.partition)
   }
 
@@ -331,10 +334,11 @@ export class MirrorPartition implements FetchSink {
     )
   }
 
-  /** True if the records below an offset gap must stay for a recovery point. Stale keys must not outlive the gap. */
+  /** True if the records below an offset gap must stay for a cut or a recovery point. Stale keys outlive it only in a cut. */
   #keepsRecordsBelow(earliest: number): boolean {
     const { log, trail, compaction } = this.#options
     const { logEndOffset } = log.state()
+    if (trail.isHeldByCut) return true
     if (compaction().isCompacted || !log.mayLeaveGap(earliest - logEndOffset)) return false
     return trail.isNeededBelow(logEndOffset)
   }

@@ -2,8 +2,10 @@
  * Lets the link coordinator stop or hold fetching on other nodes, and keeps their reports. It does nothing in a cluster
  * without other nodes.
  */
-import { randomUuid } from '../../core/uuid.ts'
-import type { MirrorRef, PartitionReport } from '../api/node-api.ts'
+import { messageOf } from '../../core/errors.ts'
+import { within } from '../../core/time-limit.ts'
+import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import type { MirrorRef, OutlineRequest, PartitionOutline, PartitionReport } from '../api/node-api.ts'
 import { NodeReports, type NodeReportsOptions } from './node-reports.ts'
 
 export interface OtherNodesOptions extends NodeReportsOptions {
@@ -17,6 +19,7 @@ const LEASE_MS = 60_000
  * The coordinator must begin to write its decision within this time, or the holds could expire before it is durable.
  */
 const DECIDED_MS = 20_000
+const OUTLINES_MS = 3000
 
 export class OtherNodes {
   readonly reports: NodeReports
@@ -67,6 +70,37 @@ export class OtherNodes {
     const { nodes, position } = this.#options
     if (!nodes) return
     await Promise.all(nodes.leading(mirror.topicId).map(node => nodes.engine(node).drainForwarding(mirror, position())))
+  }
+
+  /** Omits the partitions of the nodes that do not respond in time. */
+  async outlines(linkId: Uuid, requests: readonly OutlineRequest[]): Promise<PartitionOutline[]> {
+    const { nodes, clock } = this.#options
+    if (!nodes) return []
+    const byTopic = [...Map.groupBy(requests, ({ topicId }) => topicId)]
+    const asked = byTopic.flatMap(([topicId, ofTopic]) => nodes.leading(topicId).map(node => ({ node, ofTopic })))
+    const responses = [...Map.groupBy(asked, ({ node }) => node)].map(([node, topics]) => {
+      const call = nodes.engine(node).outlines(
+        linkId,
+        topics.flatMap(({ ofTopic }) => ofTopic),
+      )
+      return within(call, clock, OUTLINES_MS).catch(() => [])
+    })
+    return (await Promise.all(responses)).flat()
+  }
+
+  /** The nodes that respond, and run a release without consistency sets. */
+  async withoutOutlines(): Promise<number[]> {
+    const { nodes } = this.#options
+    const probes = nodes?.all().map(node =>
+      nodes
+        .engine(node)
+        .outlines(ZERO_UUID, [])
+        .then(
+          () => [],
+          error => (messageOf(error).includes('does not support the call') ? [node] : []),
+        ),
+    )
+    return (await Promise.all(probes ?? [])).flat()
   }
 
   /** The nodes that are known to run a release before 0.3.0. */

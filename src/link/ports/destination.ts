@@ -7,6 +7,7 @@
 import type { GroupConfigResults } from '../../core/group-config-result.ts'
 import type { Condition, HealthCode } from '../../core/health-reasons.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { TopicHold } from '../../core/visible-end.ts'
 import type { Warning } from '../../core/warnings.ts'
 import type { AccessFacts } from './access-ports.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
@@ -71,6 +72,16 @@ export interface Fillers {
   accept(topicId: Uuid): Promise<void>
 }
 
+/** Hides the end of mirrors from consumers and followers, in the partitions that this node leads now or later. */
+export interface HoldBack {
+  /** Replaces all holds. It never hides a record that has been visible. */
+  set(holds: ReadonlyMap<Uuid, TopicHold>): void
+  /** True if the topic stays held back across a restart of this node. */
+  isDurable(topicId: Uuid): boolean
+  /** True if the hidden records leave the other mirrors too little of this node's disk limit. */
+  isFull(): boolean
+}
+
 /** The message of a condition of the whole cluster, if it holds now. */
 export const conditionOf = (destination: Pick<Destination, 'conditions'>, code: HealthCode): string | undefined =>
   destination.conditions().find(found => found.code === code)?.message
@@ -102,6 +113,8 @@ export interface Destination {
   readonly reverseLimits?: (() => ReverseLimits) | undefined
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
+  /** Absent if an appended record is visible at once. */
+  readonly holdBack?: HoldBack | undefined
   /** True if the cluster is one broker, and can never be more. */
   readonly isStandalone: boolean
   /** Present if the destination cannot leave an offset gap. */

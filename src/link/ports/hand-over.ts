@@ -6,6 +6,7 @@
 import type { Clock } from '../../core/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Phase } from '../../core/phases.ts'
+import type { TransactionId } from '../../core/transaction-id.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { Warning } from '../../core/warnings.ts'
 import type { FenceAcl } from './fence-ports.ts'
@@ -68,6 +69,8 @@ export interface HandOverRequest {
   readonly startOffsets: readonly number[]
   /** The partitions that still belong to the mirror. Clients may be writing to the others. */
   readonly partitions: readonly number[]
+  /** The open transactions that get a COMMIT marker. The others are aborted. */
+  readonly committed?: readonly TransactionId[] | undefined
   /** The adapter calls this once the mirrored records are durable, and appends nothing until it resolves. */
   recordStopPoints(logs: readonly FinalLog[]): Promise<void>
   /** Throws NotLinkCoordinator if this node was deposed. The adapter calls it before it changes cluster metadata. */
@@ -92,6 +95,8 @@ export interface HandOverPreviews {
 export interface HandOver {
   /** Takes the topic's partitions from the other nodes, without a response from them. */
   deposeOtherNodes(topicId: Uuid): Promise<void>
+  /** Truncates records that were held back, and rejects if one has been visible. */
+  dropHidden(topicId: Uuid, partition: number, offset: number): Promise<void>
   /**
    * Makes the logs durable and safe for this cluster's producers, while the topic is still fenced. Resolves to their
    * end offsets by partition.

@@ -3,6 +3,7 @@
 export * from '../../core/cluster-metadata.ts'
 export * from '../../core/secret-box.ts'
 export * from '../../core/source-error.ts'
+export * from '../../core/transaction-id.ts'
 export * from './access-ports.ts'
 export { coversName, formatAcl } from './acl-names.ts'
 export * from './acl-ports.ts'

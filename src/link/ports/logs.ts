@@ -9,6 +9,8 @@ export interface MirrorLogState {
   readonly highWatermark: number
   /** Absent if only `openTransactions` can hold it below the high watermark, and in the state of older nodes. */
   readonly lastStableOffset?: number
+  /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
+  readonly visibleEnd?: number
   readonly leaderEpoch: number
   /** True if the log has no batch, even below its start offset. Its first batch may then begin below the log end. */
   readonly isEmpty: boolean

@@ -10,6 +10,7 @@ import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { logStartFollowsSource } from '../config/topic-rules.ts'
 import { isInbound } from '../config/tunnel-configs.ts'
+import { LinkSets } from '../consistency/link-sets.ts'
 import { AuditQueue } from '../mirror/gaps/audit-queue.ts'
 import type { MirrorSettings } from '../mirror/mirror-partition.ts'
 import { MirrorTopic } from '../mirror/mirror-topic.ts'
@@ -76,6 +77,7 @@ export class LinkRuntime {
   readonly stranded: StrandedRecords
   readonly comparison: RecordComparison
   readonly schemas: LinkSchemas
+  readonly sets: LinkSets
   readonly #writes = new SyncWrites()
   #heldBackBeforeMs = 0
   /** This node was the link coordinator in the last round. */
@@ -109,6 +111,7 @@ export class LinkRuntime {
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
+    this.sets = new LinkSets(this.#parts, this)
     this.tunnel = new LinkTunnel(this.#parts, {
       remoteClusterId: () => parts.desired.link(link.linkId)?.remoteClusterId,
       acceptClusterId: clusterId => this.acceptClusterId(clusterId),
@@ -300,6 +303,7 @@ export class LinkRuntime {
       stranded: this.stranded,
       comparison: this.comparison,
       schemas: this.schemas,
+      sets: this.sets,
       withheldAclChanges: this.withheldAclChanges,
       writes: this.#writes,
       get configs() {

@@ -6,6 +6,7 @@ import { parseAclFilters } from '../config/acl-filters.ts'
 import { partitionSyncPeriodMs } from '../config/connection-settings.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { copiedTopicConfigs } from '../config/topic-rules.ts'
+import type { LinkSets } from '../consistency/link-sets.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
@@ -63,6 +64,7 @@ export interface TaskedLink {
   readonly stranded: StrandedRecords
   readonly comparison: RecordComparison
   readonly schemas: LinkSchemas
+  readonly sets: LinkSets
   readonly withheldAclChanges: WithheldChanges
   readonly writes: SyncWrites
   mirror(mirrorTopic: string): MirrorTopic | undefined
@@ -122,6 +124,11 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
     ConsumerOffsetSync: groups(groupOffsets, consumerGroupKind),
     ShareGroupOffsetSync: groups(shareOffsets, shareGroupKind),
     RecoveryPoints: { periodMs: recovery.periodMs, work: recovery.work, isConfigured: recovery.isConfigured },
+    ConsistentCuts: {
+      periodMs: link.sets.periodMs,
+      work: signal => link.sets.work(link.source, signal),
+      isConfigured: link.sets.isConfigured,
+    },
     AclSync: {
       periodMs: () => link.configs.must('acl.sync.ms'),
       // ACLs that this cluster rejects have their own retry schedule (`AclRefusals`).

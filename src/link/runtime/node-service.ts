@@ -4,7 +4,14 @@
  */
 import type { Timer } from '../../core/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../api/node-api.ts'
+import type {
+  FetchingHold,
+  MirrorRef,
+  NodeEngine,
+  OutlineRequest,
+  PartitionOutline,
+  PartitionReport,
+} from '../api/node-api.ts'
 import type { StateLog } from '../ports/index.ts'
 import type { OperationContext } from './operation-context.ts'
 
@@ -99,6 +106,10 @@ export class NodeService implements NodeEngine {
     const { desired } = this.#options.context
     const asked = new Set(withWriters)
     return [...desired.mirrors()].flatMap(record => this.#reportsOf(record, asked.has(record.topicId)))
+  }
+
+  async outlines(linkId: Uuid, requests: readonly OutlineRequest[]): Promise<readonly PartitionOutline[]> {
+    return (await this.#options.context.runtime(linkId)?.sets.outlines.collect(requests)) ?? []
   }
 
   #release(topicId: Uuid, holdId: string): void {

@@ -3,15 +3,22 @@
 import type { TruncationEvidence } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
+import { SETS_KEY } from '../config/consistency-configs.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { Destination, DestinationAdmin, Takeover } from '../ports/index.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 
-type Abilities = Pick<Destination, 'appender'>
+type Abilities = Pick<Destination, 'appender' | 'holdBack'>
 
 /** Throws LINK_CONFIG_INVALID for a property that the destination cannot honor. */
-export function assertSupported({ appender }: Abilities, configs: LinkConfigs): void {
+export function assertSupported({ appender, holdBack }: Abilities, configs: LinkConfigs): void {
+  if (configs.must(SETS_KEY) !== '' && !holdBack) {
+    const problem =
+      'must be empty, because a client of the destination cannot hide the records that it has written. ' +
+      'Use joined or standalone mode'
+    throw linkError('LINK_CONFIG_INVALID', { key: SETS_KEY, problem })
+  }
   if (configs.must(FORWARDING_KEY) && !appender.receivesProduce) {
     const problem =
       'cannot be true, because producers do not connect to the nodes of this destination. ' +

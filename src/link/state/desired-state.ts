@@ -3,6 +3,7 @@ import type { IdRange } from '../../core/id-ranges.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
+import type { CutRecord } from './records/cut-record.ts'
 import type { GroupOffsetsRecord, WrittenOffset } from './records/group-offsets-record.ts'
 import type { LinkRecord } from './records/link-record.ts'
 import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
@@ -12,6 +13,7 @@ import type { StateChangeRecord } from './records/record-codec.ts'
 import type { RecoveryRecord } from './records/recovery-record.ts'
 import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-epochs-record.ts'
 import {
+  cutKey,
   groupOffsetsKey,
   linkKey,
   mirrorCreationKey,
@@ -39,6 +41,7 @@ export class DesiredState {
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
+  readonly #cuts = new Map<string, CutRecord>()
   readonly #unreadable = new Map<string, UnreadableRecord>()
   readonly #mirrorsByTopicId = new Map<Uuid, Map<string, MirrorRecord>>()
   readonly #epochKeysByTopicId = new Map<Uuid, Map<string, StateKey>>()
@@ -62,6 +65,10 @@ export class DesiredState {
       case 'recovery':
         for (const { lastSerial = 0 } of change.record.rounds) this.#lastSerial = Math.max(this.#lastSerial, lastSerial)
         return this.#readable(recoveryKey(change.record.linkId), text => this.#recoveries.set(text, change.record))
+      case 'cut':
+        return this.#readable(cutKey(change.record.linkId, change.record.set), text =>
+          this.#cuts.set(text, change.record),
+        )
       case 'garbage':
         this.#garbage = change.reason
         return
@@ -199,6 +206,18 @@ export class DesiredState {
     return this.#recoveries.get(stateKeyText(recoveryKey(linkId)))
   }
 
+  cuts(): MapIterator<CutRecord> {
+    return this.#cuts.values()
+  }
+
+  cutsOf(linkId: Uuid): CutRecord[] {
+    return [...this.#cuts.values()].filter(cut => cut.linkId === linkId)
+  }
+
+  cut(linkId: Uuid, set: string): CutRecord | undefined {
+    return this.#cuts.get(stateKeyText(cutKey(linkId, set)))
+  }
+
   /** ACLs of this cluster that the link created. */
   ownedAcls(linkId: Uuid): AclBinding[] {
     return [...this.#ownedAcls.values()].filter(record => record.linkId === linkId).map(({ acl }) => acl)
@@ -266,6 +285,7 @@ export class DesiredState {
       this.#groupOffsets.delete(text)
       this.#ownedAcls.delete(text)
       this.#recoveries.delete(text)
+      this.#cuts.delete(text)
       if (!this.#epochs.delete(text)) return
       const ofTopic = this.#epochKeysByTopicId.get(key.scope)
       ofTopic?.delete(text)

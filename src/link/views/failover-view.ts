@@ -3,8 +3,9 @@ import type { Uuid } from '../../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
 import { coded } from '../../core/warnings.ts'
 import type { AlterMirrorRow, FailoverView, GroupSyncState, MirrorLagView } from '../api/engine-api.ts'
-import type { DesiredState } from '../state/desired-state.ts'
+import { consistencyOf } from '../consistency/cut-report.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
 import { wasFailedOver } from '../tasks/recovery/recovery-points.ts'
 import { splitTransactionsOf } from './recovery-view.ts'
 
@@ -13,17 +14,20 @@ const NOT_STORED =
   'An earlier release has run it, or it has completed after its response.'
 
 export function failoverView(
-  desired: DesiredState,
+  parts: Pick<EngineParts, 'desired' | 'tailExports'>,
   linkId: Uuid,
   lagsOf: (record: MirrorRecord) => readonly MirrorLagView[],
 ): FailoverView {
-  const mirrors = desired
+  const mirrors = parts.desired
     .mirrorsOf(linkId)
     .filter(record => record.state === 'STOPPED' && (wasFailedOver(record) || reportOf(record)))
     .sort((a, b) => (a.mirrorTopic < b.mirrorTopic ? -1 : 1))
   return {
     timeMs: mirrors.length === 0 ? null : mirrors.reduce((max, { stateTimeMs }) => Math.max(max, stateTimeMs), 0),
-    rows: mirrors.map(record => ({ ...rowOf(record), lags: lagsOf(record) })),
+    rows: mirrors.map(record => {
+      const consistency = consistencyOf(parts, record)
+      return { ...rowOf(record), ...(consistency && { consistency }), lags: lagsOf(record) }
+    }),
   }
 }
 

@@ -65,6 +65,7 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
   const conditions = [
     ...destination.conditions({ topicId, name: mirrorTopic, isStopped: state === 'STOPPED' }).map(withEffect),
     ...(live.runtime?.comparison.of(record) ?? []),
+    ...(live.runtime?.sets.conditionsOf(record) ?? []),
     ...condition('MIRROR_FAILED', state === 'FAILED' && failureOf(record)),
     ...condition('STOP_BLOCKED', blocker && `the topic is not writable yet: ${blocker}`),
     ...condition('TOMBSTONES_AT_RISK', tombstoneRisk(context, record, live)),

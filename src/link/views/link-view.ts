@@ -22,6 +22,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
   const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []
   const schemas = context.runtime(link.linkId)?.schemas
+  const consistencySets = context.runtime(link.linkId)?.sets.views() ?? []
   const recoveryPoint = recoveryPointView(context, link.linkId)
   return {
     name: link.name,
@@ -52,6 +53,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     ownedAcls: context.desired.ownedAcls(link.linkId).length,
     schemas: schemas?.isActive ? schemas.status.view(context.clock.nowMs()) : undefined,
     ...(recoveryPoint && { recoveryPoint }),
+    ...(consistencySets.length > 0 && { consistencySets }),
     categoryCounts: categoryCounts(mirrors),
     tasks,
   }

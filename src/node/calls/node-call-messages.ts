@@ -1,7 +1,14 @@
 /** The calls between Lockstep nodes of a cluster as they travel, by name: what is asked, and what is answered. */
 import type { FinishRequest, FinishResult } from '../../destination/client/stop/finish-calls.ts'
 import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
-import type { FetchingHold, MirrorRef, NodeEngine, PartitionReport } from '../../link/api/node-api.ts'
+import type {
+  FetchingHold,
+  MirrorRef,
+  NodeEngine,
+  OutlineRequest,
+  PartitionOutline,
+  PartitionReport,
+} from '../../link/api/node-api.ts'
 
 export interface CallBodies {
   readonly 'stop-fetching': {
@@ -29,6 +36,11 @@ export interface CallBodies {
   readonly reports: {
     readonly asked: { readonly withWriters?: Parameters<NodeEngine['reports']>[0] }
     readonly answer: readonly PartitionReport[]
+  }
+  /** Nodes before 0.5.0 do not know it. */
+  readonly outlines: {
+    readonly asked: { readonly linkId: MirrorRef['linkId']; readonly requests: readonly OutlineRequest[] }
+    readonly answer: readonly PartitionOutline[]
   }
   readonly logs: {
     readonly asked: { readonly requests: readonly LogRequest[] }

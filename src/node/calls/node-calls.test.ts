@@ -55,6 +55,7 @@ async function fixture(
     holdFetching: noted('hold', []),
     releaseFetching: noted('release', undefined),
     drainForwarding: noted('drain', undefined),
+    outlines: noted('outlines', []),
     reports: () => Promise.reject(new Error('the disk is gone')),
   }
   const logs = { serve: noted('logs', [{ kind: 'conflict', message: 'moved' } as const]) }

@@ -164,7 +164,7 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
   const alterPartition = controller.alterPartition.bind(controller)
   const tails = await openTailPeers(settings, { image: () => controller.image, clock }, startup)
   const peers = { connections, alterPartition, brokerEpoch, resign, segments, tails }
-  const replicas = makeReplicas({ settings, store, disk, peers, clock, logger }, startup)
+  const replicas = await makeReplicas({ settings, fs, store, disk, peers, clock, logger }, startup)
   await inCallingThread(fs, async () => {
     await setAsideStrayLogs(store, controller.image, { hostedBy: nodeId, logger })
     await controller.subscribe(replicas)

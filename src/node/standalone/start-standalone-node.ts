@@ -61,7 +61,7 @@ export async function startStandaloneNode(
   const controller = await openController({ settings, store, fs, clock, logger }, startup)
   await setAsideStrayLogs(store, controller.image, { logger })
   const disk = monitorDisk({ settings, fs, clock, logger }, startup)
-  const replicas = makeReplicas({ settings, store, disk, clock, logger }, startup)
+  const replicas = await makeReplicas({ settings, fs, store, disk, clock, logger }, startup)
   await controller.subscribe(replicas)
   fs.blocking = false
   const producerIds = new ProducerIds(controller)

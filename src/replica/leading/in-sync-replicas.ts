@@ -10,6 +10,7 @@ import type { IsrProposal } from './isr-proposal.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 export interface LeaderOffsets {
+  /** Without the records that the leader holds back. */
   readonly logEndOffset: number
   readonly highWatermark: number
 }
@@ -129,7 +130,8 @@ export class InSyncReplicas {
     const follower = this.#followers.get(replicaId)
     if (this.#proposal || !follower || isr.includes(replicaId)) return false
     if (!this.#context.isEligible(replicaId, follower.brokerEpoch)) return false
-    if (follower.endOffset < Math.max(leader.highWatermark, this.#epochStart)) return false
+    if (follower.endOffset < Math.max(leader.highWatermark, Math.min(this.#epochStart, leader.logEndOffset)))
+      return false
     return this.#propose([...isr, replicaId])
   }
 

@@ -141,6 +141,7 @@ export class SimulatedNode implements LogReader {
       holdFetching: (...given) => call(service => service.holdFetching(...given)),
       releaseFetching: (...given) => call(service => service.releaseFetching(...given)),
       drainForwarding: (...given) => call(service => service.drainForwarding(...given)),
+      outlines: (...given) => call(service => service.outlines(...given)),
       reports: () => call(service => service.reports()),
     }
     const otherId = 1 - this.id

@@ -57,6 +57,7 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
       }
     },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
+    dropHidden: () => Promise.reject(new Error('a client of the destination holds no records back')),
     prepare: request => prepare(options, request),
     retriedPartitions: async () => [],
     interrupt: () => options.calls.close(),

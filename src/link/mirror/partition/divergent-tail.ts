@@ -1,9 +1,9 @@
-/** Reads and counts the records that a restore truncates, and waits until the replicas have truncated them too. */
+/** Reads, exports and counts the records that are to be truncated, and waits until the replicas have truncated them too. */
 
 import { type Clock, sleep } from '../../../core/clock.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { batchesIn, completeBytes } from '../../../protocol/batches/batch-iteration.ts'
-import type { ReadableLog } from '../../ports/index.ts'
+import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
 import { minIsrProblem } from './min-isr.ts'
 
 const readBytes = 1024 * 1024
@@ -19,6 +19,13 @@ export async function* tailFrom(log: ReadableLog, offset: number): AsyncGenerato
     yield whole.subarray(first.position, last.position + last.sizeBytes)
     next = last.lastOffset + 1
   }
+}
+
+/** Resolves when the export is durable. */
+export async function exportTail(exports: TailExports, log: ReadableLog, tail: ExportedTail): Promise<void> {
+  const file = await exports.create(tail)
+  for await (const batches of tailFrom(log, tail.baseOffset)) await file.append(batches)
+  await file.close()
 }
 
 /** Counts data records, without transaction markers. */

@@ -1,5 +1,5 @@
 /**
- * Lets a mirror's log start offset trail the recovery point. Kafka Streams deletes what it has committed, and a group
+ * Lets a mirror's log start offset trail the recovery point, and the cut of its consistency set. Kafka Streams deletes what it has committed, and a group
  * that a failover rewinds needs those records again.
  */
 import type { Clock } from '../../../core/clock.ts'
@@ -22,16 +22,33 @@ export class LogStartTrail {
   readonly #clock: Clock
   /** The source's log start offsets that the mirror has yet to follow, oldest first. */
   #seen: { readonly offset: number; readonly timeMs: number }[] = []
+  readonly #cutStart: () => number | undefined
+  #sourceStart = 0
   #isReleased = false
 
-  /** `needed` returns undefined if no failover rewinds a group in this partition. */
-  constructor(needed: () => NeededRecords | undefined, clock: Clock) {
+  /** `needed` returns undefined if no failover rewinds a group in this partition, and `cutStart` without a cut. */
+  constructor(
+    needed: () => NeededRecords | undefined,
+    clock: Clock,
+    cutStart: () => number | undefined = () => undefined,
+  ) {
+    this.#cutStart = cutStart
     this.#needed = needed
     this.#clock = clock
   }
 
   /** The log start offset that the mirror may have now. Call it while the source's is higher than the mirror's. */
   allowed(sourceStart: number): number {
+    const ofCut = this.#isReleased ? undefined : this.#cutStart()
+    this.#sourceStart = ofCut === undefined ? 0 : sourceStart
+    return Math.min(this.#allowedByPoint(sourceStart), ofCut ?? sourceStart)
+  }
+
+  get isHeldByCut(): boolean {
+    return !this.#isReleased && this.#cutStart() !== undefined
+  }
+
+  #allowedByPoint(sourceStart: number): number {
     const needed = this.#isReleased ? undefined : this.#needed()
     if (!needed || needed.offset >= sourceStart) {
       this.#seen = []
@@ -57,6 +74,6 @@ export class LogStartTrail {
   /** Ends the trailing. Returns the source's log start offset, or 0 if the mirror has followed it. */
   release(): number {
     this.#isReleased = true
-    return this.#seen.at(-1)?.offset ?? 0
+    return this.#seen.at(-1)?.offset ?? this.#sourceStart
   }
 }

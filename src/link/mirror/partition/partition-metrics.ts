@@ -88,6 +88,9 @@ export class PartitionMetrics {
   auditOffset: number | undefined
   trailsLogStart = false
   sourceLeaderEpoch: number | undefined
+  sourceLogStart = 0
+  /** Receives the appended batches while the link coordinator looks for a consistent cut. */
+  onAppended: ((batches: Buffer) => void) | undefined
   transientErrorsSeen = 0
   #transientError: string | undefined
   /** True from the first fetch response until fetching stops. */
@@ -193,7 +196,7 @@ export class PartitionMetrics {
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
       this.#replication.replicated(this.#brokers.end() ?? -1)
-      this.#replication.appended(response.logEndOffset, response.receivedMs)
+      this.#replication.appended(log?.visibleEnd ?? response.logEndOffset, response.receivedMs)
     }
     this.lastSourceFetchOffset = response.logEndOffset
     this.lastFetchTimeMs = response.wallClockMs
@@ -285,7 +288,7 @@ export class PartitionMetrics {
   /** The end of what the cluster holds. Undefined while the position of the Kafka brokers is unknown. */
   #heldEnd(log: MirrorLogState): number | undefined {
     const brokersEnd = this.#brokers ? this.#brokers.end() : log.logEndOffset
-    return brokersEnd === undefined ? undefined : Math.min(readableEnd(log), brokersEnd)
+    return brokersEnd === undefined ? undefined : Math.min(readableEnd(log), brokersEnd, log.visibleEnd ?? brokersEnd)
   }
 
   /** The lag that operators see. If the destination reports replication, it is the lag of the Kafka brokers. */
@@ -294,11 +297,13 @@ export class PartitionMetrics {
     const brokersEnd = this.#brokers ? this.#brokers.end() : log?.logEndOffset
     const end = log && this.#heldEnd(log)
     if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
-    const unreplicatedMs = log && brokersEnd === log.logEndOffset ? 0 : this.#replication.waitedMs(atMs)
+    const isReplicated = log && (brokersEnd === log.logEndOffset || brokersEnd === (log.visibleEnd ?? -1))
+    const unreplicatedMs = isReplicated ? 0 : this.#replication.waitedMs(atMs)
     const ownMs = this.lagsAt(atMs).lagMs
     const unconfirmedMs = end === undefined ? null : this.lag.unconfirmedMs(end, atMs)
     const estimateMs = Math.max(unreplicatedMs, Math.min(ownMs ?? 0, Math.round(atMs - this.#caughtUpAtMs)))
-    const lagMs = unconfirmedMs === null ? null : boundedLagMs(estimateMs, unconfirmedMs)
+    const hasHidden = log?.visibleEnd !== undefined && log.visibleEnd < log.logEndOffset
+    const lagMs = unconfirmedMs === null || hasHidden ? unconfirmedMs : boundedLagMs(estimateMs, unconfirmedMs)
     const stable = this.#lastStableOffset
     // Without a broker's position, the node may have been fetching for long before the brokers fell behind.
     const boundMs = ownMs === null ? Math.round(atMs - (this.#startedAtMs ?? atMs)) : Math.max(ownMs, unreplicatedMs)

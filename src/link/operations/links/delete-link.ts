@@ -6,6 +6,7 @@ import { Phases } from '../../../core/phases.ts'
 import { coded, distinct, type Warning } from '../../../core/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { previewSets, recordedSets } from '../../consistency/cut-report.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
@@ -14,7 +15,7 @@ import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
-import { groupOffsetsKey, linkKey, mirrorKey, ownedAclKey, recoveryKey } from '../../state/records/state-key.ts'
+import { cutKey, groupOffsetsKey, linkKey, mirrorKey, ownedAclKey, recoveryKey } from '../../state/records/state-key.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
@@ -212,12 +213,14 @@ async function recoveryOf(
 > {
   const topics = running.map(({ mirrorTopic }) => mirrorTopic)
   const plan = await planRecovery(context, linkId, { topics, previews: isPreview ? new Map() : undefined })
-  const report = plan && (await reportRecovery(context, linkId, plan))
+  const sets = isPreview ? await previewSets(context, linkId, { topics }) : recordedSets(context, linkId)
+  const report = plan && (await reportRecovery(context, linkId, plan, sets.setsGroup))
   return {
     recovery: plan?.choice,
     warningsOf({ mirrorTopic: mirrorTopicName }, result) {
       const row = { ...result, mirrorTopicName, errorCode: null, errorMessage: null, lags: [] }
-      return [...((report?.(row) ?? row).warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(result))]
+      const reported = sets.report(report?.(row) ?? row)
+      return [...(reported.warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(reported))]
     },
   }
 }
@@ -285,5 +288,6 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
   const groups = context.desired.groupsWrittenBy(linkId).map(group => tombstone(groupOffsetsKey(linkId, group)))
   const acls = context.desired.ownedAcls(linkId).map(acl => tombstone(ownedAclKey(linkId, aclText(acl))))
   const recovery = context.desired.recovery(linkId) ? [tombstone(recoveryKey(linkId))] : []
-  return [...mirrors, ...groups, ...acls, ...recovery, tombstone(linkKey(linkId))]
+  const cuts = context.desired.cutsOf(linkId).map(({ set }) => tombstone(cutKey(linkId, set)))
+  return [...mirrors, ...groups, ...acls, ...recovery, ...cuts, tombstone(linkKey(linkId))]
 }

@@ -1,5 +1,7 @@
 /** Refuses link properties that the nodes of an earlier release would not follow. */
+import { listed } from '../../../core/listed.ts'
 import { linkError } from '../../api/errors.ts'
+import { SETS_KEY } from '../../config/consistency-configs.ts'
 import { FORWARDING_KEY } from '../../config/forwarding-configs.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -15,6 +17,11 @@ export async function assertNodesSupport(
   wanted: Properties,
   present: Properties = new Map(),
 ): Promise<void> {
+  const unable = wanted.get(SETS_KEY) && !present.get(SETS_KEY) ? await nodes.withoutOutlines() : []
+  if (unable.length > 0) {
+    const problem = `is set, but these nodes run a release without consistency sets: ${listed(unable)}. Upgrade all nodes first`
+    throw linkError('LINK_CONFIG_INVALID', { key: SETS_KEY, problem })
+  }
   const regexKey = regexFiltersKey(present) === undefined ? regexFiltersKey(wanted) : undefined
   const key = regexKey ?? NEWER_SWITCHES.find(name => wanted.get(name) === 'true' && present.get(name) !== 'true')
   if (key === undefined) return

@@ -9,6 +9,7 @@ import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
+import { previewSets, recordedSets } from '../../consistency/cut-report.ts'
 import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -82,8 +83,8 @@ export async function alterMirrors(
   )
   const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
-  const { report, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
-  const plan = { ...request, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
+  const { report, finalReport, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
+  const plan = { ...request, topics, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
   const early = request.isPoll ? work.ofAll?.(context, link.linkId, topics) : undefined
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
@@ -101,7 +102,7 @@ export async function alterMirrors(
   const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...warningsOf(findings)]
   const ofMirrors = rows.map(row => {
     if (row.errorCode !== null) return row
-    const reported = reportOfAll?.(row) ?? row
+    const reported = (reportOfAll ?? finalReport)?.(row) ?? row
     // A warning about the whole request is returned once.
     return row.mirrorTopicName === accepted[0] ? warned(reported, warnings) : reported
   })
@@ -112,6 +113,7 @@ export async function alterMirrors(
 
 /** A request, with the state that its topics share. */
 interface Plan extends AlterMirrorsRequest {
+  readonly topics: readonly string[]
   readonly work: ActionWork
   readonly phases: Phases
   readonly joinUnit: JoinUnit
@@ -124,6 +126,8 @@ interface Plan extends AlterMirrorsRequest {
 interface Preparation {
   /** Adds what was found to the row of one topic. */
   readonly report: RowReport
+  /** The same, once the action has ended for all topics. */
+  readonly finalReport?: RowReport
   readonly recovery?: RecoveryChoice | undefined
 }
 
@@ -228,14 +232,21 @@ async function prepareFailover(
       ),
   ])
   const plan = await planRecovery(context, link.linkId, { ...request, ...synced, topics })
+  const sets = request.validateOnly
+    ? await previewSets(context, link.linkId, { ...request, topics })
+    : recordedSets(context, link.linkId)
   const reports = [
     report,
-    plan && (await reportRecovery(context, link.linkId, plan)),
+    plan && (await reportRecovery(context, link.linkId, plan, sets.setsGroup)),
     reportUnrewound(context, link, { ...request, topics }),
     request.validateOnly ? suggestProgressTopics(context, link.linkId, topics) : undefined,
     withSchemas,
   ]
-  return { report: first => reports.reduce((row, next) => next?.(row) ?? row, first), recovery: plan?.choice }
+  return {
+    report: first => reports.reduce((row, next) => next?.(row) ?? row, first),
+    finalReport: sets.report,
+    recovery: plan?.choice,
+  }
 }
 
 /** The local topics that the peer has mirrored, according to its last read status. They may have no record here. */

@@ -8,6 +8,7 @@ import { coded, type Warning, warned } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
+import { AS_REQUESTED, assertWholeSet, cutRemedy, decideCut } from '../../consistency/cut-decision.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { type FinalLog, MirrorLogConflict, type MirrorLogState } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
@@ -30,7 +31,7 @@ import { ownPartitions, type StopContext, stopMirror, stopPointsOf } from '../st
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { awaitClosedSource, type TakeOver, withdrawalPreview, withdrawReverse } from './withdraw-reverse.ts'
 
-type Context = StopContext & Pick<OperationContext, 'operations' | 'incidents'>
+type Context = StopContext & Pick<OperationContext, 'incidents'>
 
 /** How long the nodes may take to agree on a new leader. */
 const leaderChangeMs = 3000
@@ -38,6 +39,8 @@ const leaderChangeMs = 3000
 export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
   readonly recovery?: RecoveryChoice | undefined
+  /** All topics of the request. Absent if the link is being deleted, which fails all its mirrors over. */
+  readonly topics?: readonly string[]
   /** Do not contact the peer about a reverse in progress, because the link is being deleted. */
   readonly alone?: boolean
 }
@@ -55,6 +58,7 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   }
   // The deletion of a link has checked its mirrors before it was accepted.
   if (!options.alone && !options.acceptFillers) await assertStoppable(context, context.changes.current(id))
+  if (options.topics && !options.useLatestOffsets) assertWholeSet(context, context.changes.current(id), options.topics)
   const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
   if (takeOver?.mayDiverge) context.incidents.count('fork')
   const notes = notesOf(context, id, takeOver)
@@ -63,8 +67,9 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
       const keeps = keepsRetention(context, id, options)
-      const { topicId } = await accept(context, id, { keeps, takeOver, recovery: options.recovery })
-      return continueStop(context, { ...id, topicId }, phase)
+      const record = await accept(context, id, { keeps, takeOver, recovery: options.recovery })
+      if (options.useLatestOffsets && !record.stopping?.handOver) await decideCut(context, record, AS_REQUESTED)
+      return continueStop(context, { ...id, topicId: record.topicId }, phase)
     }),
   )
   return { ...result, warnings: [...notes, ...(result.warnings ?? [])] }
@@ -142,7 +147,7 @@ export async function continueStop(context: Context, id: MirrorId, phase: Phase)
   } catch (error) {
     // If the topic was deleted meanwhile, this throws that the mirror does not exist, which is the better error.
     const record = context.changes.current(id)
-    const reason = messageOf(error)
+    const reason = messageOf(error) + cutRemedy(context, record)
     const action = record.stopping?.action ?? 'failover'
     context.runtime(id.linkId)?.stopBlockers.set(record.topicId, reason)
     throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, action, step, reason }, error)
@@ -171,6 +176,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     return { partitions: [], openTransactions: 0, warnings }
   }
   if (!options.acceptFillers) await assertStoppable(context, record)
+  if (options.topics && !options.useLatestOffsets) assertWholeSet(context, record, options.topics)
   const takeOver = await awaitClosedSource(context, id, 0)
   const { partitions, warnings = [], losses, ...ends } = await previewLogs(context, record, options)
   const lost = [...losses].flatMap(([partition, { lostRange }]) => (lostRange ? partition : []))
@@ -258,7 +264,7 @@ function accept(
       handOver: undefined,
       ...(recovery && { recovery }),
     } as const
-    const accepted = { ...record, stopping, stopPoints: [], reason: 'failover in progress' }
+    const accepted = { ...record, stopping, stopPoints: [], cutEnding: undefined, reason: 'failover in progress' }
     return takeOver?.mayDiverge
       ? withHistory(accepted, { event: 'fork', reason: takeOver.note, timeMs: sinceMs })
       : accepted

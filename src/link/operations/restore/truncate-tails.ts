@@ -5,8 +5,8 @@
 
 import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import type { Phase } from '../../../core/phases.ts'
-import { awaitReplicasTruncated, tailFrom } from '../../mirror/partition/divergent-tail.ts'
-import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
+import { awaitReplicasTruncated, exportTail } from '../../mirror/partition/divergent-tail.ts'
+import type { ExportedTail } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { truncateLog } from '../../state/abilities.ts'
 import type { MirrorRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
@@ -58,11 +58,4 @@ function exportedTail(
 ): ExportedTail | undefined {
   if (!restore?.exportsTail || truncation.endOffset <= truncation.offset) return undefined
   return { topic, partition: truncation.partition, baseOffset: truncation.offset, timeMs: restore.sinceMs }
-}
-
-/** Resolves when the export is durable. */
-async function exportTail(exports: TailExports, log: ReadableLog, tail: ExportedTail): Promise<void> {
-  const file = await exports.create(tail)
-  for await (const batches of tailFrom(log, tail.baseOffset)) await file.append(batches)
-  await file.close()
 }

@@ -37,8 +37,13 @@ const READ_MS = 3000
 /** In these states, the link does not set where the group resumes. */
 const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
 
-/** The result takes a row that already lists its groups. */
-export async function reportRecovery(context: Context, linkId: Uuid, plan: RecoveryPlan): Promise<RowReport> {
+/** The result takes a row that already lists its groups. It leaves out the offsets that a consistent cut sets. */
+export async function reportRecovery(
+  context: Context,
+  linkId: Uuid,
+  plan: RecoveryPlan,
+  isSetByCut: (record: MirrorRecord, group: string) => boolean,
+): Promise<RowReport> {
   const { request, choice, heldBackBy, offsets, trailing } = plan
   const isUncovered = ({ latest }: SyncedOffset): boolean => latest.sinceMs >= (choice?.pointMs ?? 0)
   const runtime = context.runtime(linkId)
@@ -61,7 +66,7 @@ export async function reportRecovery(context: Context, linkId: Uuid, plan: Recov
     const record = context.desired.mirror(linkId, row.mirrorTopicName)
     if (!record || row.errorCode !== null) return row
     const foreign = new Set(row.groupOffsets?.filter(({ state }) => FOREIGN_STATES.has(state)).map(each => each.group))
-    const all = byTopic.get(row.mirrorTopicName) ?? []
+    const all = byTopic.get(row.mirrorTopicName)?.filter(({ group }) => !isSetByCut(record, group)) ?? []
     const isConflict = ({ group, own }: SyncedOffset): boolean => conflicts.has(`${group} ${placeText(own)}`)
     const isLeft = (offset: SyncedOffset): boolean =>
       inUse.has(offset.group) || foreign.has(offset.group) || isConflict(offset)

@@ -7,9 +7,12 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { firstLosses } from '../../../core/lost-range.ts'
 import { coded, distinct, textsOf, type Warning } from '../../../core/warnings.ts'
+import { SETS_KEY } from '../../config/consistency-configs.ts'
+import { consistencyOf, cutWarnings } from '../../consistency/cut-report.ts'
+import { commitsOfStop, dropBeyondCut, setGroupsToCut } from '../../consistency/end-at-cut.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { stopPointOf } from '../../mirror/partition/stop-point.ts'
-import { type FinalLog, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
+import { type FinalLog, isAmong, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { adoptRestored } from '../../state/abilities.ts'
 import { isReleased, RELEASED_WARNING } from '../../state/fenced-mirror.ts'
@@ -36,6 +39,9 @@ export type StopContext = Pick<
   OperationContext,
   | 'desired'
   | 'changes'
+  | 'journal'
+  | 'operations'
+  | 'tailExports'
   | 'linkChanges'
   | 'destination'
   | 'admin'
@@ -143,6 +149,11 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   await stopOtherNodes(context, id)
   await phase.once(awaitWritesInFlight, context, id)
 
+  if (context.desired.link(id.linkId)?.configs.get(SETS_KEY) || context.desired.cutsOf(id.linkId).length > 0) {
+    await phase.begin('end at the consistent cut')
+    await dropBeyondCut(context, id)
+  }
+
   await phase.begin('flush')
   const { admin, clock, logger } = context
   const record = context.changes.current(id)
@@ -156,6 +167,7 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
     forwardingKey: forwardingKeyOf(record),
     startOffsets,
     partitions,
+    committed: commitsOfStop(context, record),
     recordStopPoints: logs => phase.begin('record stop points').then(() => recordStopPoints(context, id, logs)),
     assertCoordinator: admin,
     phase,
@@ -165,13 +177,15 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
 
   await phase.begin('clamp group offsets')
   const endOffsets = startOffsets.map((_, partition) => prepared.endOffsets.get(partition) ?? -1)
-  const { recovery } = record.stopping ?? {}
+  const { action, recovery } = record.stopping ?? {}
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
   const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
+  await setGroupsToCut(context, id)
   const ofMarkers = await phase.once(passEndMarkers, context, { ...id, endOffsets })
 
   const warnings = [
     ...coded('RECORDS_LOST', ...firstLosses(lossesOf(context.changes.current(id)))),
+    ...cutWarnings(action === 'failover' ? consistencyOf(context, context.changes.current(id)) : undefined),
     ...prepared.warnings,
     ...coded('GROUPS_NOT_SYNCED', ...ofGroups),
     ...ofMarkers,
@@ -251,7 +265,17 @@ function overlaps(stopPoints: readonly StopPointRecord[]): string {
 async function recordStopPoints(context: StopContext, id: MirrorId, logs: readonly FinalLog[]): Promise<void> {
   const current = context.changes.current(id)
   const { action, recovery } = current.stopping ?? {}
-  const stopPoints = await stopPointsOf(context, current, logs, action === 'failover' ? { recovery } : undefined)
+  const committed = commitsOfStop(context, current)
+  const points = await stopPointsOf(
+    context,
+    current,
+    logs,
+    action === 'failover' && !committed ? { recovery } : undefined,
+  )
+  const stopPoints = points.map((point, index) => {
+    const aborted = committed && logs[index]?.log.openTransactions().filter(open => !isAmong(committed, open))
+    return aborted ? { ...point, openTransactions: aborted.length } : point
+  })
   await context.changes.update(id, record => {
     if (record.stopPoints.length === 0) return { ...record, stopPoints }
     const lowered = record.stopPoints.map(

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { string } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
+import { SETS_KEY } from '../../config/consistency-configs.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'
 import { isInbound } from '../../config/tunnel-configs.ts'
 import { cutoverFields, decodedCutover } from './cutover-record.ts'
@@ -35,6 +36,8 @@ export const linkRecordVersion = 0
 const INBOUND_SUFFIX = '/INBOUND'
 /** Likewise for a release without REGEX filters, which would fail on parsing them. */
 const REGEX_SUFFIX = '/REGEX'
+/** Likewise for a release without consistency sets, which would show the records beyond a cut. */
+const SETS_SUFFIX = '/SETS'
 
 const table = message({
   name: 'LockstepLinkValue',
@@ -55,14 +58,15 @@ const table = message({
 export function encodeLinkRecord(record: LinkRecord): Buffer {
   const inbound = isInbound(record.configs) ? INBOUND_SUFFIX : ''
   const regex = regexFiltersKey(record.configs) === undefined ? '' : REGEX_SUFFIX
+  const sets = record.configs.get(SETS_KEY) ? SETS_SUFFIX : ''
   const schemas = record.schemas && encodedSchemas(record.schemas)
-  return table.encode({ ...record, mode: `${record.mode}${inbound}${regex}`, schemas }, linkRecordVersion)
+  return table.encode({ ...record, mode: `${record.mode}${inbound}${regex}${sets}`, schemas }, linkRecordVersion)
 }
 
 /** Throws DecodeError, or RangeError for a mode of a newer version. */
 export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
   const { cutover, schemas, ...value } = table.decode(body, linkRecordVersion)
-  const mode = value.mode.replace(INBOUND_SUFFIX, '').replace(REGEX_SUFFIX, '')
+  const mode = value.mode.replace(INBOUND_SUFFIX, '').replace(REGEX_SUFFIX, '').replace(SETS_SUFFIX, '')
   return {
     ...value,
     linkId,

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
+import { cutEndingFields } from './cut-record.ts'
 import { failoverReportFields } from './failover-report-record.ts'
 import type { MirrorRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
@@ -117,6 +118,7 @@ const table = message({
     failoverReport: optional(failoverReportFields, { tag: 6 }),
     rebatchedEnds: list(float64, { tag: 7 }),
     serial: optionalLong({ tag: 8 }),
+    cutEnding: optional(cutEndingFields, { tag: 9 }),
   },
 })
 
@@ -153,6 +155,7 @@ export function decodeMirrorRecord(
     failoverReport,
     rebatchedEnds,
     serial,
+    cutEnding,
     ...value
   } = others
   const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
@@ -187,6 +190,7 @@ export function decodeMirrorRecord(
     ...(retryWindow && { retryWindow }),
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
+    ...(cutEnding && { cutEnding }),
     ...(serial !== undefined && { serial }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }

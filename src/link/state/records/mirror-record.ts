@@ -3,6 +3,7 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import type { FenceAcl } from '../../ports/index.ts'
+import type { CutEnding } from './cut-record.ts'
 import type { FailoverReportRecord } from './failover-report-record.ts'
 
 /** A partition that does not follow its source any more, and why. */
@@ -224,6 +225,8 @@ export interface MirrorRecord {
    */
   readonly rebatchedEnds?: readonly number[]
   readonly failoverReport?: FailoverReportRecord
+  /** Of the last failover, if the mirror belonged to a consistency set. */
+  readonly cutEnding?: CutEnding | undefined
   readonly history: readonly StateChange[]
 }
 

@@ -2,6 +2,7 @@
 import type { IdRange } from '../../../core/id-ranges.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
+import { type CutRecord, cutVersion, decodeCut, encodeCut } from './cut-record.ts'
 import {
   decodeGroupOffsets,
   encodeGroupOffsets,
@@ -28,7 +29,9 @@ import {
   sourceEpochsVersion,
 } from './source-epochs-record.ts'
 import {
+  CUT_KEY_PREFIX,
   coordinatorKey,
+  cutKey,
   encodeStateKey,
   groupOffsetsKey,
   linkKey,
@@ -48,6 +51,7 @@ export type StateChangeRecord =
   | { readonly kind: 'coordinator'; readonly keyId: string | undefined }
   | { readonly kind: 'reserved-ids'; readonly ranges: readonly IdRange[] }
   | { readonly kind: 'recovery'; readonly record: RecoveryRecord }
+  | { readonly kind: 'cut'; readonly record: CutRecord }
   | { readonly kind: 'link'; readonly record: LinkRecord }
   | { readonly kind: 'mirror'; readonly record: MirrorRecord }
   | { readonly kind: 'mirror-creation'; readonly record: MirrorCreationRecord }
@@ -98,6 +102,9 @@ export const reservedIdsStateRecord = (ranges: readonly IdRange[]): StateRecord 
 export const recoveryStateRecord = (recovery: RecoveryRecord): StateRecord =>
   record(recoveryKey(recovery.linkId), recoveryVersion, encodeRecovery(recovery))
 
+export const cutStateRecord = (cut: CutRecord): StateRecord =>
+  record(cutKey(cut.linkId, cut.set), cutVersion, encodeCut(cut))
+
 export const tombstone = (key: StateKey): StateRecord => ({ key: encodeStateKey(key), value: null })
 
 /** Never throws: an unreadable record is returned with its key. */
@@ -137,6 +144,11 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
     default:
       if (key.name === reservedIdsKey.name) return { kind: 'reserved-ids', ranges: decodeReservedIds(body) }
       if (key.name === recoveryKey(key.scope).name) return { kind: 'recovery', record: decodeRecovery(body, key.scope) }
+      if (key.name.startsWith(CUT_KEY_PREFIX))
+        return {
+          kind: 'cut',
+          record: decodeCut(body, { linkId: key.scope, set: key.name.slice(CUT_KEY_PREFIX.length) }),
+        }
       return { kind: 'coordinator', keyId: version === 0 ? undefined : body.toString() }
   }
 }

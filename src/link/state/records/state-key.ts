@@ -41,6 +41,14 @@ export const reservedIdsKey: StateKey = { ...coordinatorKey, name: 'reserved-pro
 
 export const recoveryKey = (linkId: Uuid): StateKey => ({ ...coordinatorKey, scope: linkId, name: 'recovery-points' })
 
+export const CUT_KEY_PREFIX = 'cut/'
+
+export const cutKey = (linkId: Uuid, set: string): StateKey => ({
+  ...coordinatorKey,
+  scope: linkId,
+  name: CUT_KEY_PREFIX + set,
+})
+
 export const linkKey = (linkId: Uuid): StateKey => ({ kind: recordKinds.link, scope: linkId, name: '', partition: -1 })
 
 export const mirrorKey = (linkId: Uuid, mirrorTopic: string): StateKey => ({

@@ -97,7 +97,7 @@ function waitingFor(
   there: { highWatermark: number; lastStable: number; transaction: string | undefined },
   isolation: IsolationLevel,
 ): string | undefined {
-  const { logEndOffset, highWatermark, loss } = log.state()
+  const { logEndOffset, highWatermark, visibleEnd = logEndOffset, loss } = log.state()
   if (loss !== undefined) return loss
   if (there.highWatermark < 0) return 'the source did not report its high watermark'
   const behind = there.highWatermark - logEndOffset
@@ -117,6 +117,8 @@ function waitingFor(
       `a transaction at the source${there.transaction === undefined ? '' : ` (${there.transaction})`} is open ` +
       `since offset ${there.lastStable} (high watermark ${there.highWatermark})`
     )
+  if (visibleEnd < logEndOffset)
+    return `the cut of the consistency set has reached offset ${visibleEnd} of ${logEndOffset}`
   if (highWatermark < logEndOffset)
     return minIsrProblem(log.state()) ?? `the ISR has replicated up to offset ${highWatermark} of ${logEndOffset}`
   return undefined

@@ -1,0 +1,167 @@
+/** Decides once for a whole set whether its failover ends at the cut, or falls back. */
+import { mapAll } from '../../core/bounded-work.ts'
+import { sleep } from '../../core/clock.ts'
+import { listed } from '../../core/listed.ts'
+import { linkError } from '../api/errors.ts'
+import type { ReadableLog } from '../ports/index.ts'
+import { cutOfMirror, mirrorsInCut, topicInCut } from '../state/cut-holds.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { cutStateRecord } from '../state/records/record-codec.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import { replicatedEnd } from '../tasks/groups/plan-group.ts'
+import type { LinkSets } from './link-sets.ts'
+import {
+  covers,
+  cutQueue,
+  damageOf,
+  isDecided,
+  membersOf,
+  recordOf,
+  type SetMembers,
+  setOfMirror,
+} from './set-members.ts'
+
+export type DecisionParts = Pick<
+  EngineParts,
+  'desired' | 'journal' | 'linkChanges' | 'operations' | 'destination' | 'clock'
+> & {
+  runtime(linkId: MirrorRecord['linkId']): { readonly sets: LinkSets } | undefined
+}
+
+export const AS_REQUESTED = 'the request has asked for the latest offsets'
+const FALLBACK_OPTION = '--use-latest-offsets (use_latest_offsets)'
+
+/** How long a decision waits for the Kafka brokers to have the cut. Until then, the loss of a node would tear it. */
+const REPLICATION_MS = 5000
+const POLL_MS = 50
+
+/** Throws MIRROR_CANNOT_STOP for a request that leaves out other topics of a cut. */
+export function assertWholeSet({ desired }: DecisionParts, record: MirrorRecord, topics: readonly string[]): void {
+  const cut = cutOfMirror(desired, record)
+  if (cut?.phase !== 'cut' || record.stopping) return
+  const named = new Set(topics)
+  const missing = mirrorsInCut(desired, cut).flatMap(({ record: { mirrorTopic, stopping } }) =>
+    named.has(mirrorTopic) || stopping ? [] : mirrorTopic,
+  )
+  if (missing.length === 0) return
+  const reason =
+    `it belongs to the consistency set "${cut.set}", which fails over as a whole. Also name ${listed(missing)}, ` +
+    `or give up the consistent cut with ${FALLBACK_OPTION}`
+  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
+}
+
+/**
+ * Resolves to the durable decision on the mirror's set, or to undefined if it is in none. `fallback` is a reason to
+ * abandon even a cut that has been decided on. Rejects if a log of the set cannot be read.
+ */
+export async function decideCut(
+  parts: DecisionParts,
+  record: MirrorRecord,
+  fallback?: string,
+): Promise<CutRecord | undefined> {
+  const { desired, journal, linkChanges, operations } = parts
+  const { linkId } = record
+  const set = setOfMirror(desired, record)
+  const known = cutOfMirror(desired, record)
+  const name = known && isDecided(known) ? known.set : set?.name
+  if (name === undefined) return undefined
+  return await operations.run(cutQueue(linkId, name), async () => {
+    await journal.certain()
+    const stored = desired.cut(linkId, name)
+    const store = async (next: CutRecord): Promise<CutRecord> => {
+      await linkChanges.append(linkId, [cutStateRecord(next)])
+      return next
+    }
+    if (stored && isDecided(stored)) {
+      const isAbandoned = fallback !== undefined && stored.phase === 'ended'
+      return isAbandoned ? await store({ ...stored, phase: 'abandoned', reason: fallback }) : stored
+    }
+    if (!set) return undefined
+    const members = membersOf(desired, linkId, set)
+    const reason = fallback ?? (await fallbackReason(parts, members, { settles: true }))
+    if (reason !== undefined || !stored) return await store({ ...recordOf(members, 'abandoned'), reason })
+    return await store({ ...stored, phase: 'ended', timeMs: cutTimeOf(parts, stored) })
+  })
+}
+
+/** Completes the error of a stop that the cut may be blocking. */
+export function cutRemedy({ desired }: DecisionParts, record: MirrorRecord): string {
+  const { phase } = cutOfMirror(desired, record) ?? {}
+  const isWaiting =
+    (phase === 'cut' || phase === 'ended') && record.stopping?.action === 'failover' && !record.stopping.handOver
+  return isWaiting ? `. If this lasts, give up the consistent cut: repeat the failover with ${FALLBACK_OPTION}` : ''
+}
+
+export const cutTimeOf = ({ runtime }: DecisionParts, { linkId, set, timeMs = 0 }: CutRecord): number =>
+  Math.max(timeMs, runtime(linkId)?.sets.tracker(set).confirmedMs ?? 0)
+
+/** Why a failover could not end the set at its stored cut. With `settles`, it also makes that cut durable. */
+export async function fallbackReason(
+  parts: DecisionParts,
+  members: SetMembers,
+  { settles }: { readonly settles: boolean },
+): Promise<string | undefined> {
+  const { desired, runtime } = parts
+  const { linkId, set, mirrors, problem } = members
+  if (problem !== undefined) return problem
+  const cut = desired.cut(linkId, set.name)
+  if (cut?.phase !== 'cut') return runtime(linkId)?.sets.tracker(set.name).reason ?? 'the link is not running'
+  if (!covers(cut, members)) return 'the members of the set have changed'
+  const damages = await mapAll(mirrors, async record => {
+    const logs = await openAtCut(parts, cut, record)
+    if (typeof logs === 'string') return logs
+    if (settles) await mapAll(logs, opened => settle(parts, record, opened))
+    return undefined
+  })
+  return damages.find(Boolean)
+}
+
+export interface LogAtCut {
+  readonly partition: number
+  readonly log: ReadableLog
+  readonly end: number
+}
+
+/** Resolves to the reason if a log of the mirror cannot end at the cut. */
+export async function openAtCut(
+  { desired, destination }: DecisionParts,
+  cut: CutRecord,
+  record: MirrorRecord,
+): Promise<LogAtCut[] | string> {
+  const { topicId, mirrorTopic, startOffsets } = record
+  const taken = startOffsets.findIndex((_, partition) => destination.fence?.isTakenAway(topicId, partition))
+  if (taken >= 0) return `${mirrorTopic}-${taken} was reassigned away from the Lockstep nodes`
+  const endsOf = (of: CutRecord | undefined): number[] =>
+    (of && topicInCut(of, record))?.partitions.map(({ end }) => end) ?? []
+  const ends = endsOf(cut)
+  const logs = await mapAll([...startOffsets.keys()], async partition => ({
+    partition,
+    log: await destination.openLog(topicId, partition),
+    end: ends[partition] ?? 0,
+  }))
+  // During a dry run, the cut goes on advancing.
+  const newest = endsOf(desired.cut(cut.linkId, cut.set))
+  const damages = logs.map(({ partition, log, end }) => {
+    const { logEndOffset, visibleEnd = logEndOffset } = log.state()
+    const shown = visibleEnd <= (newest[partition] ?? 0) ? Math.min(visibleEnd, end) : visibleEnd
+    return damageOf(record, { partition, logEndOffset, visibleEnd: shown }, end)
+  })
+  return damages.find(Boolean) ?? logs
+}
+
+async function settle(
+  { destination, clock }: DecisionParts,
+  { topicId }: MirrorRecord,
+  opened: LogAtCut,
+): Promise<void> {
+  const { partition, log, end } = opened
+  if (!destination.replication) return await (await destination.openNodeLog(topicId, partition)).flush()
+  const untilMs = clock.monotonicMs() + REPLICATION_MS
+  for (
+    let state = log.state();
+    replicatedEnd(state) < end && clock.monotonicMs() < untilMs;
+    state = await log.refresh()
+  )
+    await sleep(clock, POLL_MS)
+}

@@ -1,0 +1,260 @@
+/**
+ * Finds consistent cuts in the batch headers of a set's partitions, for transaction version 2. There, a producer id and
+ * an epoch identify one transaction in every partition. Pure. See docs/decisions/0019-consistent-cuts.md.
+ */
+import type { BatchOutline } from '../api/node-api.ts'
+
+/** A record of `__consumer_offsets` for a group and a partition of the set. */
+export interface OffsetCommit {
+  readonly group: string
+  /** The index of the consumed log. */
+  readonly log: number
+  /** Undefined for a tombstone. */
+  readonly offset: number | undefined
+  readonly metadata: string
+  /** The offset of the record, or -1 for a commit from before the first batch. The highest one wins. */
+  readonly at: number
+}
+
+/** Three readings of the source's high watermarks, each begun after the one before had ended. Index = log. */
+export interface Readings {
+  /** The cut has everything below it. */
+  readonly floor: readonly number[]
+  /** A transaction with a marker below it has all its records below `limit`. */
+  readonly horizon: readonly number[]
+  /** The finder has been given every batch below it. */
+  readonly limit: readonly number[]
+}
+
+export interface Cut {
+  /** Index = log. */
+  readonly logs: readonly {
+    readonly end: number
+    readonly stableEnd: number
+    readonly aborts: number
+    /** A group needs the records from this offset on, although it may have deleted them at the source. */
+    readonly neededFrom: number
+  }[]
+  /** The chosen transactions that are open at the cut. */
+  readonly commits: readonly { readonly producerId: string; readonly epoch: number }[]
+  readonly offsets: readonly (OffsetCommit & { readonly offset: number })[]
+}
+
+/** `blocked`: a transaction that began before the finder's first floor has not ended. */
+export type CutResult =
+  | { readonly kind: 'cut'; readonly cut: Cut }
+  | { readonly kind: 'blocked'; readonly log: number; readonly offset: number; readonly producerId: string }
+  | { readonly kind: 'incomplete' }
+
+interface Transaction {
+  readonly producerId: string
+  readonly epoch: number
+  outcome: 'commit' | 'abort' | undefined
+  isChosen: boolean
+  readonly parts: Part[]
+  readonly commits: OffsetCommit[]
+}
+
+/** The records of one transaction in one log. */
+interface Part {
+  readonly transaction: Transaction
+  readonly log: Log
+  readonly first: number
+  end: number
+  /** Infinite while it is open. */
+  marker: number
+}
+
+class Log {
+  cut = 0
+  /** The highest offset that a chosen commit has in this log. */
+  consumed = 0
+  floor = 0
+  horizon = 0
+  limit = 0
+  /** In the order of their first offsets. */
+  parts: Part[] = []
+  readonly open = new Map<string, Part>()
+  /** The batches of several records, which a cut must not split. */
+  spans: BatchOutline[] = []
+  /** The commits of consumers without transactions. */
+  plainCommits: OffsetCommit[] = []
+}
+
+/** The last transaction of a producer id. Its producer continues with another id, so rule 2 cannot see what follows. */
+const LAST_EPOCH = 32_766
+
+const isSettled = ({ isChosen, outcome }: Transaction): boolean => isChosen || outcome === 'abort'
+const isBelowCut = ({ marker, log, transaction }: Part): boolean => marker < log.cut && isSettled(transaction)
+const isWhole = ({ outcome, parts }: Transaction): boolean =>
+  outcome === 'commit' && parts.some(({ marker, log }) => marker < log.horizon)
+
+export class CutFinder {
+  readonly #logs: readonly Log[]
+  /** By producer id. */
+  readonly #transactions = new Map<string, Transaction[]>()
+  /** By group and log. */
+  readonly #offsets = new Map<string, OffsetCommit>()
+  /**
+   * The first floor. The finder has missed the markers before its first batches, so a transaction with a record below
+   * this floor may have committed. No cut is valid until each of them is chosen or aborted.
+   */
+  #barrier: readonly number[] | undefined
+
+  constructor(logs: number) {
+    this.#logs = Array.from({ length: logs }, () => new Log())
+  }
+
+  /** A measure of its memory. */
+  get size(): number {
+    return this.#logs.reduce((sum, log) => sum + log.parts.length + log.spans.length + log.plainCommits.length, 0)
+  }
+
+  /** Takes the offsets that the groups had before the first floor was read. */
+  addCommitted(commits: readonly OffsetCommit[]): void {
+    for (const commit of commits) this.#offsets.set(keyOf(commit), commit)
+  }
+
+  /** Takes the batches of a log in order. Returns false for a producer that does not use transaction version 2. */
+  add(index: number, batch: BatchOutline, commits?: readonly OffsetCommit[]): boolean {
+    const [kind, first, end, producerId, epoch] = batch
+    const log = this.#log(index)
+    if (end - first > 1) log.spans.push(batch)
+    if (kind === 'plain') {
+      for (const commit of commits ?? []) log.plainCommits.push(commit)
+      return true
+    }
+    const open = log.open.get(producerId)
+    if (kind === 'data') {
+      const part = open ?? this.#begin(log, batch)
+      part.end = end
+      for (const commit of commits ?? []) part.transaction.commits.push(commit)
+      return part.transaction.epoch === epoch
+    }
+    if (!open) return true
+    log.open.delete(producerId)
+    open.marker = first
+    open.transaction.outcome = kind
+    return epoch > open.transaction.epoch
+  }
+
+  /** The floors of successive calls must not decrease. A cut then contains the one before it. */
+  find({ floor, horizon, limit }: Readings): CutResult {
+    this.#barrier ??= floor
+    for (const [index, log] of this.#logs.entries()) {
+      log.cut = Math.max(log.cut, floor[index] ?? 0)
+      log.horizon = horizon[index] ?? 0
+      log.limit = limit[index] ?? 0
+    }
+    for (const [index, log] of this.#logs.entries()) {
+      // The output for such a commit was written before it, and so lies below the reading after the one that saw it.
+      for (const commit of log.plainCommits) if (commit.at < log.floor) this.#apply(commit)
+      log.plainCommits = log.plainCommits.filter(({ at }) => at >= log.floor)
+      log.floor = floor[index] ?? 0
+    }
+    for (const transactions of this.#transactions.values())
+      for (const each of transactions) if (each.epoch === LAST_EPOCH && isWhole(each)) this.#choose(each)
+    for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
+    this.#forgetBelowCut()
+    // Only a consumer that reads uncommitted records can lead the cut this far. A later horizon covers it.
+    if (this.#logs.some(({ cut, horizon }) => cut > horizon)) return { kind: 'incomplete' }
+    return this.#blocker() ?? { kind: 'cut', cut: this.#cut() }
+  }
+
+  #begin(log: Log, [, first, end, producerId, epoch]: BatchOutline): Part {
+    const transactions = this.#transactions.get(producerId) ?? []
+    this.#transactions.set(producerId, transactions)
+    let transaction = transactions.findLast(each => each.epoch === epoch)
+    if (!transaction) {
+      transaction = { producerId, epoch, outcome: undefined, isChosen: false, parts: [], commits: [] }
+      transactions.push(transaction)
+    }
+    const part = { transaction, log, first, end, marker: Number.POSITIVE_INFINITY }
+    transaction.parts.push(part)
+    log.parts.push(part)
+    log.open.set(producerId, part)
+    return part
+  }
+
+  /** Rule 1: a marker lies below the cut. Rule 3: a chosen commit has consumed a record. True if any was chosen. */
+  #chooseIn(log: Log): boolean {
+    log.cut = Math.max(log.cut, log.spans.findLast(([, first]) => first < log.cut)?.[2] ?? 0)
+    let hasChosen = false
+    for (const { transaction, first, marker } of log.parts) {
+      if (first >= log.cut) break
+      if (transaction.isChosen || !(marker < log.cut || first < log.consumed) || !isWhole(transaction)) continue
+      this.#choose(transaction)
+      hasChosen = true
+    }
+    return hasChosen
+  }
+
+  /** Rule 2: the producer's earlier transactions are chosen too. The cut grows over records, but not over markers. */
+  #choose({ producerId, epoch }: Transaction): void {
+    for (const transaction of this.#transactions.get(producerId) ?? []) {
+      if (transaction.isChosen || transaction.epoch > epoch || transaction.outcome !== 'commit') continue
+      transaction.isChosen = true
+      for (const { log, end } of transaction.parts) log.cut = Math.max(log.cut, end)
+      for (const commit of transaction.commits) this.#apply(commit)
+    }
+  }
+
+  #apply(commit: OffsetCommit): void {
+    const key = keyOf(commit)
+    if (commit.at > (this.#offsets.get(key)?.at ?? -1)) this.#offsets.set(key, commit)
+    const log = this.#log(commit.log)
+    // Kafka accepts a commit beyond the log end.
+    log.consumed = Math.max(log.consumed, Math.min(commit.offset ?? 0, log.limit))
+    log.cut = Math.max(log.cut, log.consumed)
+  }
+
+  #forgetBelowCut(): void {
+    for (const log of this.#logs) {
+      log.parts = log.parts.filter(part => !isBelowCut(part))
+      log.spans = log.spans.filter(([, , end]) => end > log.cut)
+    }
+    for (const [producerId, transactions] of this.#transactions) {
+      const kept = transactions.filter(({ parts }) => !parts.every(isBelowCut))
+      if (kept.length > 0) this.#transactions.set(producerId, kept)
+      else this.#transactions.delete(producerId)
+    }
+  }
+
+  #blocker(): CutResult | undefined {
+    for (const [index, { parts }] of this.#logs.entries()) {
+      const part = parts.find(({ transaction }) => !isSettled(transaction))
+      if (part && part.first < (this.#barrier?.[index] ?? 0))
+        return { kind: 'blocked', log: index, offset: part.first, producerId: part.transaction.producerId }
+    }
+    return undefined
+  }
+
+  #cut(): Cut {
+    const commits = new Set<Transaction>()
+    const neededFrom = this.#logs.map(() => Number.POSITIVE_INFINITY)
+    const logs = this.#logs.map(({ parts, cut: end }) => {
+      const open = parts.filter(({ first }) => first < end)
+      const aborted = open.filter(({ transaction }) => !transaction.isChosen)
+      for (const { transaction } of open) if (transaction.isChosen) commits.add(transaction)
+      // Kafka Streams deletes its input once a commit has returned, which can be before the markers are written.
+      for (const commit of aborted.flatMap(({ transaction }) => transaction.commits))
+        neededFrom[commit.log] = Math.min(neededFrom[commit.log] ?? 0, this.#offsets.get(keyOf(commit))?.offset ?? 0)
+      return { end, stableEnd: open[0]?.first ?? end, aborts: aborted.length }
+    })
+    return {
+      logs: logs.map((log, index) => ({ ...log, neededFrom: neededFrom[index] ?? 0 })),
+      commits: [...commits].map(({ producerId, epoch }) => ({ producerId, epoch })),
+      offsets: [...this.#offsets.values()].flatMap(({ offset, ...commit }) =>
+        offset === undefined ? [] : { ...commit, offset },
+      ),
+    }
+  }
+
+  #log(index: number): Log {
+    const log = this.#logs[index]
+    if (!log) throw new RangeError(`the set has no log ${index}`)
+    return log
+  }
+}
+
+const keyOf = ({ group, log }: OffsetCommit): string => `${log} ${group}`

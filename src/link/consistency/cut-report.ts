@@ -1,0 +1,152 @@
+/** Reports how a failover has ended the topics of a consistency set, or how it would. */
+import { dirname } from 'node:path'
+import { mapAll } from '../../core/bounded-work.ts'
+import { counted } from '../../core/counted.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { coded, distinct, type Warning } from '../../core/warnings.ts'
+import type { FailoverConsistency } from '../api/consistency-api.ts'
+import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { LinkConfigs } from '../config/link-configs.ts'
+import { groupPrefixOf } from '../config/topic-rules.ts'
+import { topicInCut } from '../state/cut-holds.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason } from './cut-decision.ts'
+import { isDecided, membersOf, setOfMirror } from './set-members.ts'
+
+type Parts = Pick<EngineParts, 'desired' | 'tailExports'>
+
+/** What a request has found of the sets of its topics. */
+export interface SetsReport {
+  /** True if the failover sets this local group's offsets in the topic to a cut. */
+  setsGroup(record: MirrorRecord, group: string): boolean
+  report(row: AlterMirrorRow): AlterMirrorRow
+}
+
+/** Of a mirror that a failover has stopped. If one topic of a set has fallen back, all have. */
+export function consistencyOf({ desired, tailExports }: Parts, record: MirrorRecord): FailoverConsistency | undefined {
+  if (!record.cutEnding) return undefined
+  const { set, cutTimeMs, exportedRecords = 0, reason: own } = record.cutEnding
+  const reason =
+    own ??
+    desired
+      .mirrorsOf(record.linkId)
+      .find(({ cutEnding }) => cutEnding?.set === set && cutEnding.cutTimeMs === cutTimeMs && cutEnding.reason)
+      ?.cutEnding?.reason
+  const path = tailExports?.pathOf({ topic: record.mirrorTopic, partition: 0, baseOffset: 0, timeMs: cutTimeMs ?? 0 })
+  return {
+    set,
+    isConsistent: reason === undefined,
+    reason: reason ?? null,
+    cutTimeMs: cutTimeMs ?? null,
+    exportedRecords,
+    exportDirectory: exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : null,
+  }
+}
+
+export function cutWarnings(consistency: FailoverConsistency | undefined): Warning[] {
+  if (!consistency) return []
+  const { set, reason, exportedRecords, exportDirectory } = consistency
+  return [
+    ...coded(
+      'CUT_NOT_USED',
+      reason !== null &&
+        `The consistency set "${set}" does not fail over exactly once: ${reason}. ` +
+          'Transactions can be split, and inputs can be processed twice.',
+    ),
+    ...coded(
+      'RECORDS_EXPORTED',
+      exportDirectory !== null &&
+        `The link coordinator has exported ${counted(exportedRecords ?? 0, 'record')} beyond the cut to ${exportDirectory}.`,
+    ),
+  ]
+}
+
+/** For a failover that runs. The report is complete once all its topics have stopped. */
+export const recordedSets = (parts: Parts & Pick<EngineParts, 'clock'>, linkId: Uuid): SetsReport =>
+  setsReport(parts, linkId, record => ({ consistency: consistencyOf(parts, record) }))
+
+/** For a dry run. */
+export async function previewSets(
+  parts: Parts & DecisionParts,
+  linkId: Uuid,
+  request: { readonly topics: readonly string[]; readonly useLatestOffsets?: boolean | undefined },
+): Promise<SetsReport> {
+  const { desired, runtime } = parts
+  const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
+  const sets = [...new Set(mirrors.flatMap(record => setOfMirror(desired, record) ?? []))]
+  const previews = await mapAll(sets, async (set): Promise<Found> => {
+    const cut = desired.cut(linkId, set.name)
+    const check = async (): Promise<string | undefined> => {
+      if (request.useLatestOffsets) return AS_REQUESTED
+      if (cut && isDecided(cut)) return cut.reason
+      const found = await fallbackReason(parts, membersOf(desired, linkId, set), { settles: false })
+      return found ?? runtime(linkId)?.sets.groupProblem(set)
+    }
+    const reason = (await check().catch(error => `the cut may be torn, because ${messageOf(error)}`)) ?? null
+    const used = reason === null ? cut : undefined
+    const cutTimeMs = used ? cutTimeOf(parts, used) : null
+    const unknown = { exportedRecords: null, exportDirectory: null }
+    return { consistency: { set: set.name, isConsistent: reason === null, reason, cutTimeMs, ...unknown }, cut: used }
+  })
+  return setsReport(
+    parts,
+    linkId,
+    record => previews.find(({ consistency }) => consistency?.set === setOfMirror(desired, record)?.name) ?? {},
+  )
+}
+
+interface Found {
+  readonly consistency?: FailoverConsistency | undefined
+  /** Only in a dry run, whose rows describe the whole logs. */
+  readonly cut?: CutRecord | undefined
+}
+
+function setsReport(
+  { desired, clock }: Pick<EngineParts, 'desired' | 'clock'>,
+  linkId: Uuid,
+  find: (record: MirrorRecord) => Found,
+): SetsReport {
+  const setsGroup = (record: MirrorRecord, group: string): boolean => {
+    const set = setOfMirror(desired, record)
+    if (!set) return false
+    const prefix = groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
+    return set.groups.some(name => prefix + name === group) && find(record).consistency?.isConsistent === true
+  }
+  const report = (row: AlterMirrorRow): AlterMirrorRow => {
+    const record = desired.mirror(linkId, row.mirrorTopicName)
+    const { consistency, cut } = record && row.errorCode === null && row.partitions.length > 0 ? find(record) : {}
+    if (!record || !consistency) return row
+    const reported = { ...row, consistency, warnings: distinct([...cutWarnings(consistency), ...(row.warnings ?? [])]) }
+    if (!consistency.isConsistent) return reported
+    const { splitTransactions: _, groupOffsets, ...whole } = reported
+    const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
+    const exact = { state: 'SYNCED', reason: null, ageMs, repeatedRecords: 0, estimatedRepeats: 0 } as const
+    const groups = groupOffsets?.map(each => (setsGroup(record, each.group) ? { ...each, ...exact } : each))
+    return { ...whole, ...(groups && { groupOffsets: groups }), ...(cut && endsAtCut(row, cut, record)) }
+  }
+  return { setsGroup, report }
+}
+
+function endsAtCut(
+  row: AlterMirrorRow,
+  cut: CutRecord,
+  record: MirrorRecord,
+): Pick<AlterMirrorRow, 'partitions' | 'openTransactions'> {
+  const ends = topicInCut(cut, record)?.partitions ?? []
+  return {
+    openTransactions: ends.reduce((sum, { aborts }) => sum + aborts, 0),
+    partitions: row.partitions.map(each => {
+      const stopOffset = ends[each.partition]?.end ?? 0
+      const hidden = Math.max(0, (each.stopOffset ?? 0) - stopOffset)
+      return {
+        ...each,
+        stopOffset,
+        endOffset: null,
+        lastKnownLag: each.lastKnownLag === null ? null : each.lastKnownLag + hidden,
+      }
+    }),
+  }
+}

@@ -1,0 +1,198 @@
+/** The consistency sets of one link on this node: their periodic task, and their state for the views. */
+import { mapAll } from '../../core/bounded-work.ts'
+import { durationText } from '../../core/duration-text.ts'
+import { type Condition, condition } from '../../core/health-reasons.ts'
+import { listed } from '../../core/listed.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { ConsistencySetView } from '../api/consistency-api.ts'
+import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
+import type { TaskError } from '../api/statuses.ts'
+import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
+import type { LinkConfigs } from '../config/link-configs.ts'
+import { groupPrefixOf } from '../config/topic-rules.ts'
+import type { MirrorTopic } from '../mirror/mirror-topic.ts'
+import type { SourceCluster } from '../ports/index.ts'
+import { mirrorsInCut } from '../state/cut-holds.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { taskErrorOf } from '../tasks/sync-task.ts'
+import { Outlines } from './outlines.ts'
+import { covers, isDecided, membersOf, type SetMembers } from './set-members.ts'
+import { replaceCut, SetTracker } from './set-tracker.ts'
+
+/** The members of a link's runtime that its sets use. */
+export interface LinkWithSets {
+  readonly linkId: Uuid
+  readonly configs: LinkConfigs
+  readonly groupStates: GroupSyncStates
+  mirror(mirrorTopic: string): MirrorTopic | undefined
+}
+
+/** A cut is three to four rounds old. */
+const ROUND_MS = { busy: 300, idle: 1000, min: 20, off: 60_000 }
+const STALLED_MS = 30_000
+/** An older comparison of the logs with the cut counts as unknown. */
+const CHECKED_MS = 10_000
+/** In these states, a failover leaves a group's offsets alone. */
+const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
+
+export class LinkSets {
+  readonly outlines: Outlines
+  readonly #parts: EngineParts
+  readonly #link: LinkWithSets
+  readonly #trackers = new Map<string, SetTracker>()
+  #term: number | undefined
+  #begunMs = 0
+  /** As of one version of the state, because the health of every mirror reads them. */
+  #members: { readonly version: number; readonly bySet: Map<ConsistencySet, SetMembers> } | undefined
+
+  constructor(parts: EngineParts, link: LinkWithSets) {
+    this.#parts = parts
+    this.#link = link
+    this.outlines = new Outlines(parts, (topicId, partition) => {
+      const record = [...parts.desired.mirrorsOfTopic(topicId)].find(({ linkId }) => linkId === link.linkId)
+      const running = record && link.mirror(record.mirrorTopic)
+      return running?.topicId === topicId ? running.metrics[partition] : undefined
+    })
+  }
+
+  get #sets(): readonly ConsistencySet[] {
+    return setsOf(this.#parts.desired.link(this.#link.linkId)?.configs)
+  }
+
+  readonly isConfigured = (): boolean => this.#sets.length + this.#parts.desired.cutsOf(this.#link.linkId).length > 0
+
+  readonly periodMs = (): number => {
+    if (!this.isConfigured() || !this.#parts.coordinates()) return ROUND_MS.off
+    const roundMs = this.#trackers.values().every(({ isIdle }) => isIdle) ? ROUND_MS.idle : ROUND_MS.busy
+    return Math.max(ROUND_MS.min, roundMs - (this.#parts.clock.monotonicMs() - this.#begunMs))
+  }
+
+  async work(source: SourceCluster, signal: AbortSignal): Promise<TaskError[]> {
+    const { desired, clock } = this.#parts
+    const { linkId, configs } = this.#link
+    const sets = this.#sets
+    this.#begunMs = clock.monotonicMs()
+    for (const name of this.#trackers.keys()) if (!sets.some(set => set.name === name)) this.#trackers.delete(name)
+    for (const before of desired.cutsOf(linkId))
+      if (this.#isObsolete(before)) await replaceCut(this.#parts, before, { before, next: undefined })
+    const link = { source, configs, collect: (requests: readonly OutlineRequest[]) => this.#collect(requests) }
+    const errors = await mapAll(sets, async set => {
+      const members = this.#membersOf(set)
+      const cut = desired.cut(linkId, set.name)
+      // A failover needs the cut, or the reason for its absence, as it is now.
+      if ((cut && isDecided(cut)) || members.mirrors.some(({ stopping }) => stopping)) return []
+      if (members.mirrors.length === 0) return []
+      return await this.tracker(set.name)
+        .round(members, link, signal)
+        .then(
+          () => [],
+          error => [taskErrorOf(error)],
+        )
+    })
+    return errors.flat()
+  }
+
+  /** What an earlier term has learned may be outdated. */
+  tracker(set: string): SetTracker {
+    if (this.#term !== this.#parts.journal.term) this.#trackers.clear()
+    this.#term = this.#parts.journal.term
+    const tracker = this.#trackers.get(set) ?? new SetTracker(this.#parts)
+    this.#trackers.set(set, tracker)
+    return tracker
+  }
+
+  views(): ConsistencySetView[] {
+    return this.#sets.map(set => {
+      const topics = this.#membersOf(set).mirrors.map(({ mirrorTopic }) => mirrorTopic)
+      return { name: set.name, topics, groups: this.#groupsOf(set), ...this.#statusOf(set) }
+    })
+  }
+
+  /** Only the link coordinator knows them. */
+  conditionsOf({ sourceTopic, stopping }: MirrorRecord): Condition[] {
+    const set = this.#sets.find(each => selectsTopic(each, sourceTopic))
+    if (!set || stopping || !this.#parts.coordinates()) return []
+    const { state, reason } = this.#statusOf(set)
+    const subject = `the consistency set "${set.name}"`
+    return [
+      ...condition('NO_CONSISTENT_CUT', state === 'NO_CUT' && `${subject} would not fail over exactly once: ${reason}`),
+      ...condition('NO_CONSISTENT_CUT', state === 'UNKNOWN' && `the cut of ${subject} may be torn: ${reason}`),
+      ...condition(
+        'CUT_STALLED',
+        state === 'CONSISTENT' && reason !== null && `${subject} shows no new records: ${reason}`,
+      ),
+    ]
+  }
+
+  /** Why a failover would not set the offsets of one of the set's groups, according to the last sync. */
+  groupProblem(set: ConsistencySet): string | undefined {
+    const row = this.#groupsOf(set)
+      .flatMap(group => this.#link.groupStates.rowsOf(group).map(([, status]) => status))
+      .find(({ state, topicType }) => topicType === 'LOCAL_MIRROR' && FOREIGN_STATES.has(state))
+    return row && `the link cannot set the offsets of the group ${JSON.stringify(row.group)}: ${row.reason}`
+  }
+
+  #statusOf(set: ConsistencySet): Pick<ConsistencySetView, 'state' | 'reason' | 'cutTimeMs' | 'cutAgeMs'> {
+    const { desired, clock, coordinates } = this.#parts
+    const members = this.#membersOf(set)
+    const cut = desired.cut(members.linkId, set.name)
+    const without = (state: ConsistencySetView['state'], reason: string) => ({
+      state,
+      reason,
+      cutTimeMs: null,
+      cutAgeMs: null,
+    })
+    if (members.mirrors.length === 0) return without('INACTIVE', "the link mirrors none of the set's topics")
+    if (!coordinates()) return without('UNKNOWN', 'this node is not the link coordinator')
+    if (cut?.phase === 'abandoned') return without('NO_CUT', cut.reason ?? 'a failover has fallen back')
+    if (cut?.phase === 'ended') {
+      const left = listed(members.mirrors.map(({ mirrorTopic }) => mirrorTopic))
+      return without('UNKNOWN', `its failover has not finished for ${left}. If this lasts, repeat the failover`)
+    }
+    const { reason, check, confirmedMs } = this.tracker(set.name)
+    const isValid = cut?.phase === 'cut' && covers(cut, members)
+    const problem = members.problem ?? (isValid ? (check?.damage ?? this.groupProblem(set)) : reason)
+    if (problem !== undefined) return without('NO_CUT', problem)
+    const cutTimeMs = Math.max(cut?.timeMs ?? 0, confirmedMs)
+    const times = { cutTimeMs, cutAgeMs: Math.max(0, Math.round(clock.nowMs() - cutTimeMs)) }
+    const isChecked = check !== undefined && clock.monotonicMs() - check.atMs < CHECKED_MS
+    const unknown = isChecked ? check.unknown : 'the link has not compared the logs with it recently'
+    if (unknown !== undefined) return { state: 'UNKNOWN', reason: unknown, ...times }
+    const stalled = `the cut is ${durationText(times.cutAgeMs)} old, because ${reason}`
+    return { state: 'CONSISTENT', reason: times.cutAgeMs < STALLED_MS ? null : stalled, ...times }
+  }
+
+  #groupsOf({ groups }: ConsistencySet): string[] {
+    return groups.map(group => groupPrefixOf(this.#link.configs) + group)
+  }
+
+  #membersOf(set: ConsistencySet): SetMembers {
+    const { desired } = this.#parts
+    if (this.#members?.version !== desired.version) this.#members = { version: desired.version, bySet: new Map() }
+    const members = this.#members.bySet.get(set) ?? membersOf(desired, this.#link.linkId, set)
+    this.#members.bySet.set(set, members)
+    return members
+  }
+
+  /** The rest of an interrupted failover must end at the same cut. */
+  #isObsolete(cut: CutRecord): boolean {
+    const mirrors = mirrorsInCut(this.#parts.desired, cut)
+    if (isDecided(cut) && mirrors.some(({ record }) => record.stopping)) return false
+    return mirrors.length === 0 || cut.phase === 'abandoned' || !this.#sets.some(({ name }) => name === cut.set)
+  }
+
+  async #collect(requests: readonly OutlineRequest[]): Promise<(PartitionOutline | undefined)[]> {
+    const { destination, nodes } = this.#parts
+    const remote = requests.filter(({ topicId, partition }) => !destination.leads(topicId, partition))
+    const collected = await Promise.all([this.outlines.collect(requests), nodes.outlines(this.#link.linkId, remote)])
+    const nameOf = ({ topicId, partition }: Omit<OutlineRequest, 'from'>): string => `${topicId}-${partition}`
+    const byName = Map.groupBy(collected.flat(), nameOf)
+    // Two nodes can both respond for a partition whose leader is changing.
+    return requests
+      .map(request => byName.get(nameOf(request)))
+      .map(found => (found?.length === 1 ? found[0] : undefined))
+  }
+}

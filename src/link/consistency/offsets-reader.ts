@@ -1,0 +1,166 @@
+/**
+ * Reads the commits of a set's groups from the source's `__consumer_offsets`. OffsetFetch would not tell to which
+ * transaction an offset belongs.
+ */
+import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
+import { mapAll } from '../../core/bounded-work.ts'
+import type { PartitionEnd } from '../../core/cluster-metadata.ts'
+import type { BatchHeader } from '../../protocol/batches/batch-header.ts'
+import { batchesIn, completeBytes } from '../../protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../../protocol/batches/records-of.ts'
+import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
+import { decodeRecordKey, decodeRecordValue } from '../../protocol/coordinator-records/registry.ts'
+import { type SourceCluster, SourceError } from '../ports/index.ts'
+import type { CutFinder, OffsetCommit } from './cut-finder.ts'
+import { outlineOf } from './outlines.ts'
+import { oldProducerError, SearchInterrupted, SetUnfit } from './search-errors.ts'
+
+const TOPIC = '__consumer_offsets'
+const READ_BYTES = 1 << 20
+/** The record types of offset commits. Both have the same key. */
+const COMMIT_TYPE_MAX = 1
+
+export interface OffsetsReaderOptions {
+  readonly source: SourceCluster
+  readonly groups: readonly string[]
+  readonly finder: CutFinder
+  /** The finder has one log for each group from this index on. Groups that share a partition use only one of theirs. */
+  readonly firstLog: number
+  /** The finder's logs of a source topic, by partition. Undefined if it is not in the set. */
+  readonly logsOf: (topic: string) => readonly number[] | undefined
+}
+
+interface ReadPartition {
+  readonly partition: number
+  readonly leaderEpoch: number
+  position: number
+}
+
+export class OffsetsReader {
+  readonly #options: OffsetsReaderOptions
+  #partitions: ReadPartition[] | undefined
+
+  constructor(options: OffsetsReaderOptions) {
+    this.#options = options
+    if (options.groups.length === 0) this.#partitions = []
+  }
+
+  /** The offsets up to which the finder has the partitions, in the order of their logs. */
+  get positions(): number[] {
+    return this.#partitions?.map(({ position }) => position) ?? []
+  }
+
+  /** Begins at the last stable offsets, and takes the older commits from OffsetFetch. Call it before the first reading. */
+  async begin(signal: AbortSignal): Promise<void> {
+    const { source, groups, finder, logsOf } = this.#options
+    if (this.#partitions) return
+    const epochs = await this.#leaderEpochs(signal)
+    const partitions = [...new Set(groups.map(group => partitionForKey(group, epochs.length)))]
+    const query = { spec: 'latest', isolation: 'read_committed', signal } as const
+    const starts = await source.listOffsets(TOPIC, partitions, query).catch(explain)
+    // ListOffsets needs only DESCRIBE, and an idle group would cause no other request that needs READ.
+    await mapAll([...starts], ([partition, offset]) =>
+      source.readBatches(TOPIC, partition, { offset, maxBytes: 1, signal }).catch(explain),
+    )
+    const { offsets, failures } = await source.groupOffsets(groups, signal)
+    for (const failure of failures.values()) throw failure
+    for (const [group, committed] of offsets)
+      finder.addCommitted(
+        committed.flatMap(({ topic, partition, offset, metadata }) => {
+          const log = logsOf(topic)?.[partition]
+          return log === undefined ? [] : { group, log, offset, metadata, at: -1 }
+        }),
+      )
+    this.#partitions = [...starts].map(([partition, position]) => ({
+      partition,
+      position,
+      leaderEpoch: epochs[partition] ?? -1,
+    }))
+  }
+
+  async ends(signal: AbortSignal): Promise<PartitionEnd[]> {
+    const read = this.#partitions ?? []
+    if (read.length === 0) return []
+    const partitions = read.map(({ partition }) => partition)
+    const query = { spec: 'latest', isolation: 'read_uncommitted', signal } as const
+    const [epochs, ends] = await Promise.all([
+      this.#leaderEpochs(signal),
+      this.#options.source.listOffsets(TOPIC, partitions, query).catch(explain),
+    ])
+    // The election may have been unclean, and no mirror validates this log.
+    if (read.some(({ partition, leaderEpoch }) => epochs[partition] !== leaderEpoch))
+      throw new SearchInterrupted(`a partition of ${TOPIC} has a new leader at the source`)
+    return partitions.map(partition => ({ offset: ends.get(partition) ?? 0, leaderEpoch: -1 }))
+  }
+
+  /** Takes the result of `ends`. */
+  async readTo(ends: readonly PartitionEnd[], signal: AbortSignal): Promise<void> {
+    const { source, firstLog } = this.#options
+    await mapAll([...(this.#partitions ?? []).entries()], async ([index, read]) => {
+      while (read.position < (ends[index]?.offset ?? 0)) {
+        const { partition, position: offset } = read
+        const bytes = await source
+          .readBatches(TOPIC, partition, { offset, maxBytes: READ_BYTES, signal })
+          .catch(explain)
+        // Another read may have begun once this one has been given up.
+        signal.throwIfAborted()
+        if (read.position !== offset) continue
+        for (const header of batchesIn(bytes.subarray(0, completeBytes(bytes))))
+          this.#add(firstLog + index, read, { bytes, header })
+        if (read.position === offset) throw compacted(partition)
+      }
+    })
+  }
+
+  #add(log: number, read: ReadPartition, { bytes, header }: { bytes: Buffer; header: BatchHeader }): void {
+    const batch = outlineOf(bytes, header, read.position)
+    if (!batch) throw compacted(read.partition)
+    const [kind, , end, producerId] = batch
+    const isMarker = kind === 'commit' || kind === 'abort'
+    const commits = isMarker ? [] : this.#commitsIn(bytes, header)
+    // The partition also has the transactions of other applications.
+    if ((isMarker || commits.length > 0) && !this.#options.finder.add(log, batch, commits))
+      throw oldProducerError(producerId, `${TOPIC}-${read.partition}`)
+    read.position = end
+  }
+
+  #commitsIn(bytes: Buffer, header: BatchHeader): OffsetCommit[] {
+    const { groups, logsOf } = this.#options
+    const commits: OffsetCommit[] = []
+    for (const { key, value, offset: at } of recordsIn(bytes, header)) {
+      if (!key || key.readUInt16BE(0) > COMMIT_TYPE_MAX) continue
+      const { group, topic, partition } = decodeRecordKey(OffsetCommitKey, key)
+      if (!groups.includes(group)) continue
+      const logs = logsOf(topic)
+      const log = logs?.[partition]
+      if (log !== undefined) {
+        const { offset = -1n, metadata = '' } = value ? decodeRecordValue(OffsetCommitValue, value).value : {}
+        const known = offset < 0n ? undefined : Math.min(Number(offset), Number.MAX_SAFE_INTEGER)
+        commits.push({ group, log, offset: known, metadata, at })
+      } else if (value && logs) throw new SearchInterrupted(`the mirror of ${topic} lacks partition ${partition}`)
+      else if (value)
+        throw new SetUnfit(
+          `the group ${JSON.stringify(group)} reads the topic ${topic}, which is not a mirror in the set. ` +
+            'Mirror the topic, and add it to the set',
+        )
+    }
+    return commits
+  }
+
+  /** Index = partition. */
+  async #leaderEpochs(signal: AbortSignal): Promise<number[]> {
+    const [topic] = await this.#options.source.describeTopics([TOPIC], signal).catch(explain)
+    if (!topic) throw new Error(`the source has no topic ${TOPIC} yet, or the link may not describe it. ${GRANT}`)
+    return topic.partitions.toSorted((a, b) => a.partition - b.partition).map(({ leaderEpoch }) => leaderEpoch)
+  }
+}
+
+const GRANT = "Grant the link's principal READ on that topic"
+
+const compacted = (partition: number): SearchInterrupted =>
+  new SearchInterrupted(`the source has compacted ${TOPIC}-${partition} before the link had read it`)
+
+function explain(error: unknown): never {
+  const isDenied = error instanceof SourceError && error.failure === 'authorization'
+  throw isDenied ? new Error(`the link may not read ${TOPIC} at the source. ${GRANT}`) : error
+}

@@ -1,0 +1,118 @@
+/**
+ * The leader's side of a cut: notes the headers of the batches that this node mirrors, until the link coordinator
+ * collects them. No record is decoded, and nothing is read from disk.
+ */
+import { mapAll } from '../../core/bounded-work.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { type BatchHeader, isControl, isTransactional } from '../../protocol/batches/batch-header.ts'
+import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
+import type { BatchOutline, OutlineRequest, PartitionOutline } from '../api/node-api.ts'
+import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+
+/** These bound the memory while no coordinator collects. */
+const BATCHES_MAX = 100_000
+const UNCOLLECTED_MS_MAX = 10_000
+
+/** Undefined if compaction has changed the batch, or if it does not continue the log at `offset`. */
+export function outlineOf(buffer: Buffer, header: BatchHeader, offset: number): BatchOutline | undefined {
+  const { baseOffset: first, lastOffset, recordCount, producerId, producerEpoch } = header
+  const end = lastOffset + 1
+  if (first !== offset || recordCount !== end - first) return undefined
+  if (!isTransactional(header)) return ['plain', first, end, '', 0]
+  const kind = isControl(header) ? decodeControlRecord(buffer, header)?.type : 'data'
+  const isKnown = kind === 'data' || kind === 'commit' || kind === 'abort'
+  return isKnown ? [kind, first, end, String(producerId), producerEpoch] : undefined
+}
+
+/** The batches from `from` to `end`. */
+interface Outline {
+  from: number
+  end: number
+  batches: BatchOutline[]
+  collectedMs: number
+  /** The log end offset at the last collection. An append moves it shortly before its batches are noted. */
+  logEndOffset: number
+}
+
+type MetricsOf = (topicId: Uuid, partition: number) => PartitionMetrics | undefined
+
+export class Outlines {
+  readonly #parts: Pick<EngineParts, 'destination' | 'clock'>
+  readonly #metricsOf: MetricsOf
+  readonly #outlines = new WeakMap<PartitionMetrics, Outline>()
+
+  constructor(parts: Pick<EngineParts, 'destination' | 'clock'>, metricsOf: MetricsOf) {
+    this.#parts = parts
+    this.#metricsOf = metricsOf
+  }
+
+  /** Omits the partitions that this node does not lead, or whose log is not open. */
+  async collect(requests: readonly OutlineRequest[]): Promise<PartitionOutline[]> {
+    const { destination } = this.#parts
+    const isFull = destination.holdBack?.isFull() ?? false
+    const led = requests.filter(({ topicId, partition }) => destination.leads(topicId, partition))
+    const outlines = await mapAll(led, request => this.#collect(request, isFull).catch(() => undefined))
+    return outlines.filter(outline => outline !== undefined)
+  }
+
+  async #collect({ topicId, partition, from }: OutlineRequest, isFull: boolean): Promise<PartitionOutline | undefined> {
+    const { destination, clock } = this.#parts
+    const metrics = this.#metricsOf(topicId, partition)
+    if (!metrics) return undefined
+    const known = this.#outlines.get(metrics)
+    const isIntact =
+      known?.from === from && known.end >= known.logEndOffset && known.end <= (metrics.logState()?.logEndOffset ?? -1)
+    const outline = isIntact ? known : await this.#begin(metrics, topicId)
+    const state = metrics.logState()
+    if (!state) return undefined
+    const { logEndOffset, visibleEnd } = state
+    const { end, batches } = outline
+    Object.assign(outline, { from: end, batches: [], collectedMs: clock.monotonicMs(), logEndOffset })
+    return {
+      topicId,
+      partition,
+      isContinued: isIntact,
+      batches,
+      end,
+      logEndOffset,
+      visibleEnd: visibleEnd ?? logEndOffset,
+      isHeld: visibleEnd !== undefined && destination.holdBack?.isDurable(topicId) === true,
+      isFull,
+      sourceLeaderEpoch: metrics.sourceLeaderEpoch ?? null,
+      sourceLogStart: metrics.sourceLogStart,
+    }
+  }
+
+  /** A new outline begins at the log end, with one batch for each transaction that is open there. */
+  async #begin(metrics: PartitionMetrics, topicId: Uuid): Promise<Outline> {
+    const log = await this.#parts.destination.appender.open(topicId, metrics.partition)
+    const { logEndOffset: end } = log.state()
+    const batches = log.openTransactions().map(({ firstOffset, producerId, producerEpoch }): BatchOutline => {
+      return ['data', firstOffset, firstOffset + 1, String(producerId), producerEpoch]
+    })
+    const outline = { from: end, end, batches, collectedMs: this.#parts.clock.monotonicMs(), logEndOffset: end }
+    this.#outlines.set(metrics, outline)
+    metrics.onAppended = records => {
+      if (this.#note(outline, records)) return
+      this.#outlines.delete(metrics)
+      metrics.onAppended = undefined
+    }
+    return outline
+  }
+
+  /** False if the outline can no longer describe the log. */
+  #note(outline: Outline, records: Buffer): boolean {
+    const isAbandoned = this.#parts.clock.monotonicMs() - outline.collectedMs > UNCOLLECTED_MS_MAX
+    if (isAbandoned || outline.batches.length > BATCHES_MAX) return false
+    for (const header of batchesIn(records)) {
+      const batch = outlineOf(records, header, outline.end)
+      if (!batch) return false
+      const [kind, first, end] = batch
+      if (kind !== 'plain' || end - first > 1) outline.batches.push(batch)
+      outline.end = end
+    }
+    return true
+  }
+}

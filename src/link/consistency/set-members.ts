@@ -1,0 +1,78 @@
+/** Which mirrors belong to a consistency set, and whether a stored cut covers them. Pure. */
+import { listed } from '../../core/listed.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import {
+  type ConsistencySet,
+  isPrefix,
+  selectsTopic,
+  setsOf,
+  unsyncedGroupProblem,
+} from '../config/consistency-configs.ts'
+import { canBeCut, topicInCut } from '../state/cut-holds.ts'
+import type { DesiredState } from '../state/desired-state.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+
+export interface SetMembers {
+  readonly linkId: Uuid
+  readonly set: ConsistencySet
+  readonly mirrors: readonly MirrorRecord[]
+  /** Why the set can have no cut, with the remedy. */
+  readonly problem: string | undefined
+}
+
+export const setOfMirror = (desired: DesiredState, record: MirrorRecord): ConsistencySet | undefined =>
+  setsOf(desired.link(record.linkId)?.configs).find(set => selectsTopic(set, record.sourceTopic))
+
+export const unmirroredProblem = (topics: readonly string[]): string =>
+  `the link does not mirror these source topics of the set: ${listed(topics)}. Mirror them, or remove them from the set`
+
+export function membersOf(desired: DesiredState, linkId: Uuid, set: ConsistencySet): SetMembers {
+  const selected = desired.mirrorsOf(linkId).filter(({ sourceTopic }) => selectsTopic(set, sourceTopic))
+  const mirrors = selected.filter(canBeCut).sort((a, b) => (a.mirrorTopic < b.mirrorTopic ? -1 : 1))
+  const named = [...set.topics.filter(topic => !isPrefix(topic)), ...selected.map(({ sourceTopic }) => sourceTopic)]
+  const mirrored = new Set(mirrors.map(({ sourceTopic }) => sourceTopic))
+  const missing = [...new Set(named)].filter(topic => !mirrored.has(topic))
+  const problem =
+    missing.length > 0
+      ? unmirroredProblem(missing)
+      : unsyncedGroupProblem(desired.link(linkId)?.configs ?? new Map(), set)
+  return { linkId, set, mirrors, problem }
+}
+
+/** A partition that is newer than the cut is empty in it, so partitions need no comparison. */
+export const covers = (cut: CutRecord, { set, mirrors }: SetMembers): boolean =>
+  cut.topics.length === mirrors.length &&
+  mirrors.every(record => topicInCut(cut, record)) &&
+  cut.groups.length === set.groups.length &&
+  cut.groups.every(({ group }) => set.groups.includes(group))
+
+/** A record without offsets. */
+export const recordOf = ({ linkId, set, mirrors }: SetMembers, phase: CutRecord['phase']): CutRecord => ({
+  linkId,
+  set: set.name,
+  phase,
+  reason: undefined,
+  timeMs: undefined,
+  topics: mirrors.map(({ topicId, convertedMs }) => ({ topicId, convertedMs, partitions: [] })),
+  commits: [],
+  groups: set.groups.map(group => ({ group, offsets: [] })),
+})
+
+export const isDecided = ({ phase }: CutRecord): boolean => phase === 'ended' || phase === 'abandoned'
+
+/** Serializes the writes of one set's record. */
+export const cutQueue = (linkId: Uuid, set: string): string => `cut/${linkId}/${set}`
+
+/** Why a failover could not end this partition at `end`. */
+export function damageOf(
+  { mirrorTopic }: MirrorRecord,
+  log: { readonly partition: number; readonly logEndOffset: number; readonly visibleEnd: number },
+  end: number,
+): string | undefined {
+  const name = `${mirrorTopic}-${log.partition}`
+  if (log.logEndOffset < end)
+    return `the cut is torn: ${name} ends at offset ${log.logEndOffset} instead of ${end}, because a node has lost records or its leadership`
+  if (log.visibleEnd > end) return `${name} has shown offsets up to ${log.visibleEnd}, beyond the cut at ${end}`
+  return undefined
+}

@@ -1,0 +1,228 @@
+/** The link coordinator's rounds for one consistency set: decides when its mirrors are held back, and stores its cuts. */
+import { isDeepStrictEqual } from 'node:util'
+import { durationText } from '../../core/duration-text.ts'
+import { messageOf } from '../../core/errors.ts'
+import { withDeadline, within } from '../../core/time-limit.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
+import { HOLD_KEY, isPrefix, selectsTopic } from '../config/consistency-configs.ts'
+import type { LinkConfigs } from '../config/link-configs.ts'
+import { isNeverMirrored } from '../config/topic-rules.ts'
+import type { SourceCluster } from '../ports/index.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import { cutStateRecord, tombstone } from '../state/records/record-codec.ts'
+import { cutKey } from '../state/records/state-key.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import { CutSearch } from './cut-search.ts'
+import { SearchInterrupted, SetUnfit } from './search-errors.ts'
+import { covers, cutQueue, damageOf, recordOf, type SetMembers, unmirroredProblem } from './set-members.ts'
+
+export type TrackerParts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'clock' | 'logger'>
+
+export interface TrackedLink {
+  readonly source: SourceCluster
+  readonly configs: LinkConfigs
+  /** Resolves to the outlines in the order of the requests, with undefined where no node has responded. */
+  collect(requests: readonly OutlineRequest[]): Promise<(PartitionOutline | undefined)[]>
+}
+
+/** A round waits this long for the source. It must also check the logs while the source is down. */
+const READING_WAIT_MS = 1000
+const READING_MS_MAX = 30_000
+/** After a cause that can recur, the mirrors stay visible this long, so that the set does not flap. */
+const QUIET_MS = 60_000
+const RETRY_MS = 5000
+/** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
+const FIRST_CUT_AGE_MS_MAX = 30_000
+const LISTING_MS = 5000
+/** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
+const RENEWAL_MS = 300_000
+
+export class SetTracker {
+  /** Why there is no cut, or why it does not advance. */
+  reason = 'the link has not looked for a cut yet'
+  /** The last comparison of the logs with the stored cut. */
+  check: { readonly atMs: number; readonly damage?: string | undefined; readonly unknown?: string } | undefined
+  /** The time of the last cut that was found, which is not stored if it equals the one before. */
+  confirmedMs = 0
+  readonly #parts: TrackerParts
+  #search: CutSearch | undefined
+  #reading: Promise<void> | undefined
+  #readError: unknown
+  #unfit: { readonly reason: string; readonly atMs: number; readonly of: CutRecord } | undefined
+  #listing: { readonly atMs: number; readonly topics: readonly string[] } | undefined
+  /** For how long records have kept arriving since the last cut. */
+  #stall = { ms: 0, atMs: 0, offsets: 0 }
+
+  constructor(parts: TrackerParts) {
+    this.#parts = parts
+  }
+
+  get isIdle(): boolean {
+    return this.#search?.isIdle ?? true
+  }
+
+  /** Rejects only if the link state cannot be written. */
+  async round(members: SetMembers, link: TrackedLink, signal: AbortSignal): Promise<void> {
+    const { desired, clock } = this.#parts
+    const stored = desired.cut(members.linkId, members.set.name)
+    if (members.problem !== undefined) return await this.#release(members, members.problem)
+    if (stored && !covers(stored, members)) return await this.#release(members, 'the members of the set have changed')
+    // New members may be the remedy.
+    if (this.#unfit && !covers(this.#unfit.of, members)) this.#unfit = undefined
+    if (this.#unfit && clock.monotonicMs() - this.#unfit.atMs < RETRY_MS && !stored) return
+    try {
+      await this.#advance(members, link, signal)
+    } catch (error) {
+      this.#search = undefined
+      if (error instanceof SetUnfit) {
+        this.#unfit = { reason: error.message, atMs: clock.monotonicMs(), of: recordOf(members, 'holding') }
+        return await this.#release(members, error.message)
+      }
+      this.reason = messageOf(error)
+      if (!(error instanceof SearchInterrupted)) throw error
+    } finally {
+      if (this.#unfit && clock.monotonicMs() - this.#unfit.atMs >= QUIET_MS) this.#unfit = undefined
+      this.reason = this.#unfit?.reason ?? this.reason
+    }
+  }
+
+  async #advance(members: SetMembers, link: TrackedLink, signal: AbortSignal): Promise<void> {
+    const { desired, clock } = this.#parts
+    const stored = desired.cut(members.linkId, members.set.name)
+    if (!this.#search?.isFor(members, link.source)) {
+      this.#search = new CutSearch(members, link.source, clock)
+      this.#readError = undefined
+    }
+    const search = this.#search
+    const halted = haltOf(members, link.configs)
+    if (search.hasBegun && halted === undefined) await this.#read(search, members, link, signal)
+    const outlines = await link.collect(search.requests)
+    this.#compare(search, stored, outlines)
+    if (stored) this.#assertMayHold(outlines, link.configs.must(HOLD_KEY))
+    const error = this.#readError
+    if (error instanceof SetUnfit || error instanceof SearchInterrupted) throw error
+    if (this.check?.unknown !== undefined) throw new SearchInterrupted(this.check.unknown)
+    const all = outlines.filter(outline => outline !== undefined)
+    // A cut must contain all that was ever visible, so its search begins only once nothing more can become visible.
+    if (stored && !all.every(({ isHeld }) => isHeld))
+      throw new SearchInterrupted('a node has not begun to hold the mirrors back. If this lasts, check its log')
+    search.add(all)
+    const found = halted === undefined ? search.find() : undefined
+    const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
+    const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
+    this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
+    if (!found?.timeMs || this.#unfit) return
+    if (stored) {
+      await this.#store(stored, found)
+      return this.#compare(search, found, all)
+    }
+    const ageMs = clock.nowMs() - found.timeMs
+    if (ageMs > Math.min(FIRST_CUT_AGE_MS_MAX, link.configs.must(HOLD_KEY))) {
+      this.reason = `the mirrors are ${durationText(ageMs)} behind the source. Let them catch up`
+      return
+    }
+    await this.#store(undefined, recordOf(members, 'holding'))
+    this.#search = undefined
+  }
+
+  /** A slow reading goes on in the background. */
+  async #read(search: CutSearch, members: SetMembers, { source }: TrackedLink, stop: AbortSignal): Promise<void> {
+    const { clock } = this.#parts
+    const read = async (signal: AbortSignal): Promise<void> => {
+      await this.#assertAllMirrored(members, source, signal)
+      await search.read(signal)
+    }
+    const ended = (error: unknown): void => {
+      this.#reading = undefined
+      if (search === this.#search) this.#readError = error
+    }
+    if (this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
+    this.#reading ??= withDeadline(clock, READING_MS_MAX, read, stop).then(() => ended(undefined), ended)
+    await within(this.#reading, clock, READING_WAIT_MS).catch(() => {
+      this.#readError ??= new Error('the source has not reported the end offsets of all partitions')
+    })
+  }
+
+  async #assertAllMirrored({ set, mirrors }: SetMembers, source: SourceCluster, signal: AbortSignal): Promise<void> {
+    if (!set.topics.some(isPrefix)) return
+    const atMs = this.#parts.clock.monotonicMs()
+    if (!this.#listing || atMs - this.#listing.atMs >= LISTING_MS) {
+      const names = (await source.describeTopics('all', signal)).map(({ name }) => name)
+      this.#listing = { atMs, topics: names.filter(name => selectsTopic(set, name) && !isNeverMirrored(name)) }
+    }
+    const mirrored = new Set(mirrors.map(({ sourceTopic }) => sourceTopic))
+    const missing = this.#listing.topics.filter(name => selectsTopic(set, name) && !mirrored.has(name))
+    if (missing.length > 0) throw new SetUnfit(unmirroredProblem(missing))
+  }
+
+  #compare(search: CutSearch, cut: CutRecord | undefined, outlines: readonly (PartitionOutline | undefined)[]): void {
+    const atMs = this.#parts.clock.monotonicMs()
+    const silent = search.partitions.find((_, log) => !outlines[log])
+    const topics = new Map(cut?.topics.map(topic => [topic.topicId, topic]))
+    const damage = search.partitions
+      .values()
+      .map(({ record, partition }, log) => {
+        const outline = cut?.phase === 'cut' ? outlines[log] : undefined
+        return outline && damageOf(record, outline, topics.get(record.topicId)?.partitions[partition]?.end ?? 0)
+      })
+      .find(Boolean)
+    const unknown = silent && `no node that responds leads ${silent.record.mirrorTopic}-${silent.partition}`
+    this.check = { atMs, damage, ...(unknown !== undefined && { unknown }) }
+  }
+
+  /** Throws SetUnfit. A source that is down adds no records, so its last cut stays for as long as it takes. */
+  #assertMayHold(outlines: readonly (PartitionOutline | undefined)[], holdMsMax: number): void {
+    if (outlines.some(outline => outline?.isFull))
+      throw new SetUnfit(
+        `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}`,
+      )
+    const atMs = this.#parts.clock.monotonicMs()
+    const offsets = outlines.reduce((sum, outline) => sum + (outline?.logEndOffset ?? 0), 0)
+    if (offsets === this.#stall.offsets) return
+    // The mirrors need time to catch up after an outage, so one pause counts for only a part of the limit.
+    this.#stall = { ms: this.#stall.ms + Math.min(atMs - this.#stall.atMs, holdMsMax / 4), atMs, offsets }
+    if (this.#stall.ms > holdMsMax)
+      throw new SetUnfit(`the cut did not advance for ${durationText(holdMsMax)} (${HOLD_KEY}), because ${this.reason}`)
+  }
+
+  async #store(before: CutRecord | undefined, next: CutRecord): Promise<void> {
+    const { timeMs = 0 } = next
+    const isRenewalDue = timeMs - (before?.timeMs ?? 0) >= RENEWAL_MS
+    const isKnown = !isRenewalDue && isDeepStrictEqual(before, { ...next, timeMs: before?.timeMs })
+    if (!isKnown && !(await replaceCut(this.#parts, next, { before, next }))) return
+    if (before?.phase === 'holding') this.#parts.logger.info('a consistency set has a cut', { set: next.set })
+    this.confirmedMs = timeMs
+    this.#stall = { ...this.#stall, ms: 0, atMs: this.#parts.clock.monotonicMs() }
+  }
+
+  /** Shows the hidden records. */
+  async #release({ linkId, set }: SetMembers, reason: string): Promise<void> {
+    const before = this.#parts.desired.cut(linkId, set.name)
+    this.reason = reason
+    this.#search = undefined
+    if (!before || !(await replaceCut(this.#parts, before, { before, next: undefined }))) return
+    this.#parts.logger.warn('a consistency set has lost its cut', { set: set.name, reason })
+  }
+}
+
+/** Why the link does not fetch the whole set. The log of a failed mirror may differ from the source's. */
+function haltOf({ mirrors }: SetMembers, configs: LinkConfigs): string | undefined {
+  const failed = mirrors.find(({ state }) => state === 'FAILED')
+  if (failed) return `the mirror ${failed.mirrorTopic} has failed`
+  return configs.must('cluster.link.paused') ? 'the link is paused' : undefined
+}
+
+/** Resolves to false if a failover has decided on the record meanwhile. */
+export function replaceCut(
+  { desired, journal, linkChanges, operations }: TrackerParts,
+  { linkId, set }: { readonly linkId: Uuid; readonly set: string },
+  { before, next }: { readonly before: CutRecord | undefined; readonly next: CutRecord | undefined },
+): Promise<boolean> {
+  return operations.run(cutQueue(linkId, set), async () => {
+    await journal.certain()
+    if (desired.cut(linkId, set) !== before) return false
+    await linkChanges.append(linkId, [next ? cutStateRecord(next) : tombstone(cutKey(linkId, set))])
+    return true
+  })
+}

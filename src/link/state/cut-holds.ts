@@ -1,0 +1,47 @@
+/** What the stored cuts hold back in the mirrors. Every node reads that from the replayed state. */
+import type { Uuid } from '../../core/uuid.ts'
+import type { TopicHold } from '../../core/visible-end.ts'
+import type { DesiredState } from './desired-state.ts'
+import type { MirrorId } from './mirror-changes.ts'
+import type { CutRecord, CutTopic } from './records/cut-record.ts'
+import type { MirrorRecord } from './records/mirror-record.ts'
+import { holdsMirrorLog } from './records/mirror-topic-state.ts'
+
+/** True from a mirror's creation until its stop, unless a promote has been decided or a restore changes its log. */
+export const canBeCut = ({ state, stopping }: MirrorRecord): boolean =>
+  holdsMirrorLog(state) && state !== 'PENDING_RESTORE' && stopping?.action !== 'promote'
+
+const isSameMirror = (topic: CutTopic, { topicId, convertedMs }: MirrorRecord): boolean =>
+  topic.topicId === topicId && topic.convertedMs === convertedMs
+
+export const topicInCut = (cut: CutRecord, record: MirrorRecord): CutTopic | undefined =>
+  cut.topics.find(topic => isSameMirror(topic, record))
+
+export const cutOfMirror = (desired: DesiredState, record: MirrorRecord): CutRecord | undefined =>
+  desired.cutsOf(record.linkId).find(cut => topicInCut(cut, record))
+
+/** The topics of the cut that are still mirrors. */
+export const mirrorsInCut = (desired: DesiredState, cut: CutRecord): { topic: CutTopic; record: MirrorRecord }[] =>
+  cut.topics.flatMap(topic =>
+    [...desired.mirrorsOfTopic(topic.topicId)]
+      .filter(record => record.linkId === cut.linkId && isSameMirror(topic, record) && canBeCut(record))
+      .map(record => ({ topic, record })),
+  )
+
+/** A failover records its stop points after it has dropped the hidden records. Its markers must then be replicated. */
+export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
+  const holds = new Map<Uuid, TopicHold>()
+  for (const cut of desired.cuts())
+    for (const { topic, record } of cut.phase === 'abandoned' ? [] : mirrorsInCut(desired, cut))
+      if (!record.stopping || record.stopPoints.length === 0)
+        holds.set(topic.topicId, cut.phase === 'holding' ? 'present' : topic.partitions)
+  return holds
+}
+
+/** The highest log start offset that the cut permits. Undefined if the mirror is not held back. */
+export function heldLogStart(desired: DesiredState, id: MirrorId, partition: number): number | undefined {
+  const record = desired.cuts().next().done ? undefined : desired.mirror(id.linkId, id.mirrorTopic)
+  const cut = record && cutOfMirror(desired, record)
+  if (!record || !cut || cut.phase === 'abandoned') return undefined
+  return topicInCut(cut, record)?.partitions[partition]?.start ?? 0
+}

@@ -1,0 +1,107 @@
+/**
+ * Records the consistent cut of one consistency set. It has the kind and version of the coordinator's no-op, whose body
+ * earlier releases ignore.
+ */
+import type { Uuid } from '../../../core/uuid.ts'
+import type { VisibleEnd } from '../../../core/visible-end.ts'
+import { array, int32, int64, string, struct, uuid } from '../../../protocol/schema/field.ts'
+import { message } from '../../../protocol/schema/message.ts'
+import type { TransactionId } from '../../ports/index.ts'
+import { known, long, optionalLong, optionalString } from './stored-fields.ts'
+
+const phases = ['holding', 'cut', 'ended', 'abandoned'] as const
+
+export interface CutPartition extends VisibleEnd {
+  /** The mirror deletes nothing from this offset on, although the source may have done so since the cut. */
+  readonly start: number
+  /** The number of transactions that a failover aborts. */
+  readonly aborts: number
+}
+
+export interface CutTopic {
+  readonly topicId: Uuid
+  /** That of the mirror. A topic that has been restored since is another mirror. */
+  readonly convertedMs: number | undefined
+  /** Index = partition. Empty before the first cut. */
+  readonly partitions: readonly CutPartition[]
+}
+
+export interface CutOffset {
+  /** An index into the cut's topics. */
+  readonly topic: number
+  readonly partition: number
+  readonly offset: number
+  readonly metadata: string
+}
+
+export interface CutRecord {
+  readonly linkId: Uuid
+  readonly set: string
+  /**
+   * `holding`: the mirrors show nothing new until the first cut is found. `ended`: a failover uses this cut, so it no
+   * longer advances. `abandoned`: a failover falls back, and nothing is held back.
+   */
+  readonly phase: (typeof phases)[number]
+  /** Why the cut was abandoned. */
+  readonly reason: string | undefined
+  /** The cut has all that the source had committed before this time. Undefined before the first cut. */
+  readonly timeMs: number | undefined
+  readonly topics: readonly CutTopic[]
+  /** The transactions that belong to the cut, although one of their markers lies beyond it. */
+  readonly commits: readonly TransactionId[]
+  /** By their names at the source. */
+  readonly groups: readonly { readonly group: string; readonly offsets: readonly CutOffset[] }[]
+}
+
+/** How a failover has ended one topic of a set. It is a field of the mirror's record. */
+export interface CutEnding {
+  readonly set: string
+  /** It identifies the cut among the topics of the set, and dates the export. */
+  readonly cutTimeMs: number | undefined
+  /** Why the failover has fallen back. */
+  readonly reason: string | undefined
+  /** Set once the records beyond the cut are exported. */
+  readonly exportedRecords: number | undefined
+}
+
+export const cutEndingFields = struct({
+  set: string(),
+  cutTimeMs: optionalLong(),
+  reason: optionalString(),
+  exportedRecords: optionalLong(),
+})
+
+export const cutVersion = 0
+
+const table = message({
+  name: 'LockstepCutValue',
+  versions: '0',
+  flexibleFrom: 0,
+  fields: {
+    phase: string(),
+    reason: optionalString(),
+    timeMs: optionalLong(),
+    topics: array(
+      struct({
+        topicId: uuid(),
+        convertedMs: optionalLong(),
+        partitions: array(struct({ start: long(), stableEnd: long(), end: long(), aborts: int32() })),
+      }),
+    ),
+    commits: array(struct({ producerId: int64(), producerEpoch: int32() })),
+    groups: array(
+      struct({
+        group: string(),
+        offsets: array(struct({ topic: int32(), partition: int32(), offset: long(), metadata: string() })),
+      }),
+    ),
+  },
+})
+
+export const encodeCut = (record: CutRecord): Buffer => table.encode(record, cutVersion)
+
+/** Throws DecodeError, or RangeError for a phase of a newer release. */
+export function decodeCut(body: Buffer, key: Pick<CutRecord, 'linkId' | 'set'>): CutRecord {
+  const value = table.decode(body, cutVersion)
+  return { ...key, ...value, phase: known('phase of a cut', phases, value.phase) }
+}

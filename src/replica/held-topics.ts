@@ -1,0 +1,92 @@
+/**
+ * The topics that the link engine holds back on this node. Their ids are stored, because a restarted node leads before
+ * it has replayed the link state, and would otherwise show its whole logs.
+ */
+import { messageOf } from '../core/errors.ts'
+import type { Logger } from '../core/logger.ts'
+import type { Uuid } from '../core/uuid.ts'
+import type { TopicHold, VisibleEnd } from '../core/visible-end.ts'
+import type { Hold } from './leading/hold-back.ts'
+import type { Partition } from './partition.ts'
+
+export interface HeldTopicsFile {
+  readonly topicIds: readonly string[]
+  save(topicIds: readonly string[]): Promise<void>
+}
+
+interface HeldTopicsOptions {
+  readonly file: HeldTopicsFile | undefined
+  readonly partitions: () => Iterable<Partition>
+  /** `lockstep.log.local.max.bytes` */
+  readonly bytesMax: number | undefined
+  readonly logger: Logger
+}
+
+const NOTHING: VisibleEnd = { end: 0, stableEnd: 0 }
+/** A node cannot drop hidden records, and the other mirrors need the rest of its limit. */
+const HIDDEN_SHARE_MAX = 0.5
+
+export class HeldTopics {
+  readonly #options: HeldTopicsOptions
+  /** Undefined until the link state is replayed. */
+  #holds: ReadonlyMap<string, TopicHold> | undefined
+  #stored: ReadonlySet<string>
+  #saving: Promise<void> | undefined
+
+  constructor(options: HeldTopicsOptions) {
+    this.#options = options
+    this.#stored = new Set(options.file?.topicIds)
+  }
+
+  of(topicId: Uuid, partition: number): Hold | undefined {
+    if (!this.#holds) return this.#stored.has(topicId) ? 'unknown' : undefined
+    const hold = this.#holds.get(topicId)
+    return typeof hold === 'object' ? (hold[partition] ?? NOTHING) : hold
+  }
+
+  /** Replaces all holds. */
+  set(holds: ReadonlyMap<Uuid, TopicHold>): void {
+    const before = this.#holds ?? this.#stored
+    this.#holds = holds
+    if (before.size + holds.size > 0)
+      for (const partition of this.#options.partitions())
+        if (before.has(partition.topicId) || holds.has(partition.topicId))
+          partition.holdBack(this.of(partition.topicId, partition.index))
+    this.#save()
+  }
+
+  /** True if the topic stays held back across a restart. */
+  isDurable(topicId: Uuid): boolean {
+    this.#save()
+    return this.#saving === undefined && this.#stored.has(topicId)
+  }
+
+  isFull(): boolean {
+    const { bytesMax, partitions } = this.#options
+    if (bytesMax === undefined) return false
+    let bytes = 0
+    for (const partition of partitions()) bytes += partition.hiddenBytes
+    return bytes > HIDDEN_SHARE_MAX * bytesMax
+  }
+
+  async close(): Promise<void> {
+    await this.#saving
+  }
+
+  /** The next call repeats a write that has failed. */
+  #save(): void {
+    const { file, logger } = this.#options
+    if (!this.#holds || this.#saving) return
+    const topicIds = [...this.#holds.keys()]
+    if (topicIds.length === this.#stored.size && topicIds.every(id => this.#stored.has(id))) return
+    const write = async (): Promise<void> => {
+      await file?.save(topicIds)
+      this.#stored = new Set(topicIds)
+    }
+    this.#saving = write()
+      .catch(error => logger.error('could not store which topics are held back', { error: messageOf(error) }))
+      .finally(() => {
+        this.#saving = undefined
+      })
+  }
+}
