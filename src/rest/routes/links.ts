@@ -5,8 +5,10 @@ import { uuidToHex } from '../../core/uuid.ts'
 import { coded } from '../../core/warnings.ts'
 import type { CreateLinkRequest, LinkView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
+import { fromView } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
+import { ConsistencySetData } from '../schemas/consistency.ts'
 import { ClusterParams, commonErrors, Flag, LinkParams, listOf } from '../schemas/envelope.ts'
 import { CreateLinkBody, LinkData, LinkDataList, LinkReport } from '../schemas/links.ts'
 import { cutoverSummaryData } from './cutover-status.ts'
@@ -170,6 +172,9 @@ function linkData(link: LinkView, view: { base: string; withTasks: boolean }): L
         held_back_by: [...link.recoveryPoint.heldBackBy],
         error: link.recoveryPoint.error,
       },
+    }),
+    ...(link.consistencySets && {
+      consistency_sets: link.consistencySets.map(set => fromView(ConsistencySetData, set)),
     }),
     link_mode: link.mode,
     bootstrap_servers: [...link.bootstrapServers],

@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { ConfigChanges } from './configs.ts'
+import { ConsistencySetData } from './consistency.ts'
 import { CutoverSummaryData } from './cutover-status.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { linkHealthFields } from './health.ts'
@@ -83,6 +84,8 @@ export const LinkData = item('KafkaLinkData', {
   schema_sync: Type.Optional(SchemaSyncData),
   /** Also absent if the link takes no recovery points, or has no running mirror. */
   recovery_point: Type.Optional(RecoveryPointData),
+  /** Also absent if the link names none. */
+  consistency_sets: Type.Optional(Type.Array(ConsistencySetData)),
   ...linkHealthFields,
   ...lagFields,
 })

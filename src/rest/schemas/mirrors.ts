@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-actions.ts'
+import { FailoverConsistencyData } from './consistency.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { mirrorHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
@@ -226,6 +227,8 @@ export const AlterMirrorsData = Type.Object({
   offset_sync_ms: Type.Optional(Type.Integer()),
   /** Only in a failover of a link that takes recovery points: that of the topics in the request. */
   recovery_point: Type.Optional(FailoverRecoveryData),
+  /** Only in a failover of a topic that belongs to a consistency set. */
+  consistency: Type.Optional(FailoverConsistencyData),
   /** Only in a failover that may split transactions. */
   split_transactions: Type.Optional(SplitTransactionsData),
   /** promote: an upper bound on the age of the last write at the source; null = none was found in the last minute. */

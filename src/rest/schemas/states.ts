@@ -6,6 +6,8 @@ export type { MirrorStatus } from '../../core/mirror-states.ts'
 
 export type Health = 'HEALTHY' | 'DEGRADED' | 'UNHEALTHY' | 'UNKNOWN' | 'INACTIVE'
 
+export type ConsistencyState = 'CONSISTENT' | 'NO_CUT' | 'UNKNOWN' | 'INACTIVE'
+
 export type VerificationState = 'RUNNING' | 'COMPLETED' | 'CANCELLED'
 export type VerificationOutcome = 'EQUAL' | 'DIFFERENT' | 'INCOMPLETE'
 

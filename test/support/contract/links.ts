@@ -58,9 +58,23 @@ const allOfThem: Shape = {
   ].map(name => ({ contains: fields({ task_name: oneOf(name) }) })),
 }
 
+const ofSets = {
+  consistency_sets: many(
+    fields({
+      name: filled,
+      topics: many(filled),
+      groups: many(filled),
+      state: oneOf('CONSISTENT', 'NO_CUT', 'UNKNOWN', 'INACTIVE'),
+      reason: orNull(filled),
+      cut_time_ms: orNull(whole),
+      cut_age_ms: orNull(whole),
+    }),
+  ),
+}
+
 /** Without `include_tasks` there are no tasks. */
-export const link: Shape = item('KafkaLinkData', linkFields, { tasks: { type: 'null' } })
-export const linkWithTasks: Shape = item('KafkaLinkData', { ...linkFields, tasks: allOfThem })
+export const link: Shape = item('KafkaLinkData', linkFields, { ...ofSets, tasks: { type: 'null' } })
+export const linkWithTasks: Shape = item('KafkaLinkData', { ...linkFields, tasks: allOfThem }, ofSets)
 export const linkList = listOf('KafkaLinkDataList', link)
 
 export const linkConfig: Shape = item('KafkaLinkConfigData', {

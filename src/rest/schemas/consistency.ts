@@ -1,0 +1,33 @@
+/** The consistency sets of a link, and how a failover ends them. */
+import { type Static, Type } from 'typebox'
+import { nullable } from './envelope.ts'
+import { type ConsistencyState, openState } from './states.ts'
+
+export const ConsistencySetData = Type.Object({
+  name: Type.String(),
+  /** The mirror topics that belong to the set now. */
+  topics: Type.Array(Type.String()),
+  /** Their names on this cluster. */
+  groups: Type.Array(Type.String()),
+  state: openState<ConsistencyState>(),
+  /** Why the state is not CONSISTENT, or why the cut has not advanced for long. */
+  reason: nullable(Type.String()),
+  /** The cut has all that the source had committed before this time. Null without a cut. */
+  cut_time_ms: nullable(Type.Integer()),
+  cut_age_ms: nullable(Type.Integer()),
+})
+export type ConsistencySetData = Static<typeof ConsistencySetData>
+
+export const FailoverConsistencyData = Type.Object({
+  set: Type.String(),
+  /** False if the failover falls back, so that transactions can be split and inputs processed twice. */
+  is_consistent: Type.Boolean(),
+  /** Why it falls back. */
+  reason: nullable(Type.String()),
+  cut_time_ms: nullable(Type.Integer()),
+  /** The topic's records beyond the cut, which the failover has exported and dropped. Null in a dry run. */
+  exported_records: nullable(Type.Integer()),
+  /** On the link coordinator. Null if nothing was exported. */
+  export_directory: nullable(Type.String()),
+})
+export type FailoverConsistencyData = Static<typeof FailoverConsistencyData>
