@@ -95,13 +95,9 @@ export class ClientTakeover implements Takeover, Adoption, LeadershipTransfer {
   async refusal(topicId: Uuid): Promise<string | undefined> {
     const { cache, fence, missingAccess } = this.#options
     const topic = cache.requireTopic(topicId)
-    const [blocker, unreadable] = await Promise.all([
-      this.#clusterChecks.call(undefined),
-      cache.configs.loadOrReason(topic),
-      cache.topics.refresh(topic.name),
-    ])
+    const [blocker] = await Promise.all([this.#clusterChecks.call(undefined), cache.topics.refresh(topic.name)])
     const [[missing], refusedConfig] = await Promise.all([missingAccess(topic.name), fence.configs.refusal(topic)])
-    return blocker ?? missing ?? unreadable ?? refusedConfig
+    return blocker ?? missing ?? refusedConfig
   }
 
   async stage(topicId: Uuid): Promise<string | undefined> {

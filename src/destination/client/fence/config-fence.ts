@@ -7,7 +7,6 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import { type DestinationTopic, type RefusedConfig, refusalText, refusalWarnings } from '../../../link/ports/index.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
-import { missingPermission } from '../../../metadata/missing-permission.ts'
 import { ErrorCode, errorName } from '../../../protocol/errors.ts'
 import {
   acceptedConfigs,
@@ -143,8 +142,8 @@ export class ConfigFence {
 
   /** Why an existing topic cannot get the configs that a mirror needs. Changes nothing. */
   async refusal(topic: DestinationTopic): Promise<string | undefined> {
-    if (!this.#cache.configs.of(topic.topicId))
-      return missingPermission({ operation: 'DESCRIBE_CONFIGS', resource: 'TOPIC', name: topic.name })
+    const unreadable = await this.#cache.configs.loadOrReason(topic)
+    if (unreadable !== undefined) return unreadable
     const changes = new Map([...requiredConfigs].filter(([key, value]) => this.#lacks(topic.topicId, key, value)))
     const { errorCode, errorMessage } = changes.size > 0 ? await this.#cache.configs.validate(topic, changes) : {}
     if (errorCode === undefined || errorCode === ErrorCode.NONE) return undefined

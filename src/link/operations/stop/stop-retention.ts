@@ -58,15 +58,16 @@ export async function readSourceRetention(
 
 /** Must run before the fence is removed. Otherwise retention could delete data under the old limits first. */
 export async function protectRetention({ destination, topicConfigs }: Context, record: MirrorRecord): Promise<void> {
+  const keeps = record.stopping?.keepsRetention
   // A remembered -1 would skip the override, although another administrator may have set a limit since.
   const isUnknown =
-    record.stopping?.keepsRetention &&
+    keeps &&
     (await destination.refreshTopicConfigs(record.topicId).then(
       () => false,
       () => true,
     ))
   const overrides = topicConfigs.retentionOverrides(record)
-  for (const key of record.stopping?.keepsRetention ? RETENTION_KEYS : []) {
+  for (const key of keeps ? RETENTION_KEYS : []) {
     const config = topicConfigs.of(record.topicId, key)
     const isUnlimited = config?.value === '-1' && (config.overridden || !destination.needsOverride(key, '-1'))
     if (isUnknown || (config && !isUnlimited)) overrides.set(key, '-1')
