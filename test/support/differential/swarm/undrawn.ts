@@ -65,6 +65,9 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
     'auto.create.mirror.topics.interval.ms',
     'group.sync.state.max.age.ms',
   ],
+  'They need transactional applications, which the exactly-once suites and the simulator of cuts run.': [
+    [/^mirror\.consistency\./, 2],
+  ],
   'A wave sets it for one round.': ['cluster.link.paused'],
   'It concerns a restore or a reverse, which the failback suites run.': ['link.mode'],
 }
