@@ -61,11 +61,14 @@ export class Outlines {
     const { destination, clock } = this.#parts
     const metrics = this.#metricsOf(topicId, partition)
     if (!metrics) return undefined
+    // The metrics lack the log of a mirror that was paused or had failed before this node began to lead.
+    const opened = metrics.logState() ? undefined : await destination.appender.open(topicId, partition)
+    const stateOf = () => opened?.state() ?? metrics.logState()
     const known = this.#outlines.get(metrics)
     const isIntact =
-      known?.from === from && known.end >= known.logEndOffset && known.end <= (metrics.logState()?.logEndOffset ?? -1)
+      known?.from === from && known.end >= known.logEndOffset && known.end <= (stateOf()?.logEndOffset ?? -1)
     const outline = isIntact ? known : await this.#begin(metrics, topicId)
-    const state = metrics.logState()
+    const state = stateOf()
     if (!state) return undefined
     const { logEndOffset, visibleEnd } = state
     const { end, batches } = outline
