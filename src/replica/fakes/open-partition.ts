@@ -10,6 +10,7 @@ import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import type { TopicSettings } from '../../metadata/topic-settings.ts'
 import type { AppendContext } from '../append-from-client.ts'
 import type { PartitionSource } from '../fetch-query.ts'
+import type { Hold } from '../leading/hold-back.ts'
 import type { LeaderContext } from '../leading/leader-context.ts'
 import { Partition } from '../partition.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
@@ -31,6 +32,14 @@ export const assignmentOf = (change: Partial<PartitionImage> = {}): PartitionIma
   ...change,
 })
 
+interface OpenOptions {
+  readonly topic?: string
+  readonly settings?: Partial<TopicSettings>
+  readonly assignment?: Partial<PartitionImage>
+  readonly context?: LeaderContext
+  readonly hold?: Hold
+}
+
 /** Stands in for ReplicaSet where one or a few partitions are enough. */
 export class PartitionBench implements PartitionSource, AppendContext {
   readonly clock: ManualClock
@@ -43,16 +52,9 @@ export class PartitionBench implements PartitionSource, AppendContext {
     this.clock = clock
   }
 
-  async open(
-    options: {
-      topic?: string
-      settings?: Partial<TopicSettings>
-      assignment?: Partial<PartitionImage>
-      context?: LeaderContext
-    } = {},
-  ): Promise<Partition> {
-    const { topic = 'orders', context } = options
-    const identity = { topic, topicId: randomUuid(), index: 0 }
+  async open(options: OpenOptions = {}, topicId = randomUuid()): Promise<Partition> {
+    const { topic = 'orders', context, hold } = options
+    const identity = { topic, topicId, index: 0 }
     const settings = { ...defaultTopicSettings, ...options.settings }
     const log = await PartitionLog.open({
       directory: `/data/${topic}-0`,
@@ -73,11 +75,20 @@ export class PartitionBench implements PartitionSource, AppendContext {
       brokerId: 1,
       assignment,
       settings,
+      hold,
       ...(context ? { context } : {}),
     })
     await partition.lead(assignment)
     this.#partitions.push(partition)
     return partition
+  }
+
+  /** As after a restart without a checkpoint of the high watermark. */
+  async reopen(partition: Partition, options: OpenOptions): Promise<Partition> {
+    this.#partitions.splice(this.#partitions.indexOf(partition), 1)
+    await partition.leave(new PartitionUnavailable(6, 'closed'))
+    await partition.log.close()
+    return await this.open({ ...options, topic: partition.topic }, partition.topicId)
   }
 
   lookup(topicId: string, index: number): Partition {
