@@ -1,5 +1,5 @@
 /** What /metrics says of links and mirrors, and that it stays bounded. */
-import { doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../core/uuid.ts'
 import { FakeEngine, fakeLink, fakeMirror } from './fakes/fake-engine.ts'
@@ -49,6 +49,23 @@ test('every family has its help, its type and the samples of what there is', () 
   ]
   for (const line of lines) ok(text.split('\n').includes(line), line)
   doesNotMatch(text, /last_success_seconds\{link="west",task="AclSync"/)
+})
+
+test('a consistency set has no series for what is unknown', () => {
+  const fake = engine()
+  const set = { topics: [], groups: [], reason: null, cutTimeMs: null, cutAgeMs: null }
+  const consistencySets = [
+    { ...set, name: 'a', state: 'CONSISTENT', cutAgeMs: 1500 },
+    { ...set, name: 'b', state: 'NO_CUT' },
+    { ...set, name: 'c', state: 'UNKNOWN' },
+    { ...set, name: 'd', state: 'INACTIVE' },
+  ] as const
+  fake.links = [{ ...fakeLink('west', ZERO_UUID), consistencySets }]
+  deepStrictEqual(linkMetrics(fake, { perPartition: true }).match(/(?<=^lockstep_consistency_set_).*/gm), [
+    'consistent{link="west",set="a"} 1',
+    'consistent{link="west",set="b"} 0',
+    'cut_age_seconds{link="west",set="a"} 1.5',
+  ])
 })
 
 test('a stopped mirror has series only as long as its topic exists', () => {

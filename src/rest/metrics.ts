@@ -2,6 +2,7 @@
 
 import { mirrorStatuses } from '../core/mirror-states.ts'
 import {
+  type ConsistencySetView,
   type CutoverSummary,
   cutoverStates,
   type GroupOffsetView,
@@ -92,6 +93,16 @@ const perRecoveryPoint =
       const ms = recoveryPoint ? msOf(recoveryPoint) : null
       return ms === null ? [] : [{ labels: { link }, value: ms / 1000 }]
     })
+
+const perSet =
+  (value: (set: ConsistencySetView) => number | null) =>
+  ({ links }: Facts): Sample[] =>
+    links.flatMap(({ name: link, consistencySets = [] }) =>
+      consistencySets.flatMap(set => {
+        const found = value(set)
+        return found === null ? [] : [{ labels: { link, set: set.name }, value: found }]
+      }),
+    )
 
 const perForwardingMirror =
   (value: (traffic: ProduceTraffic) => number | null) =>
@@ -427,6 +438,24 @@ export const linkMetricRows: readonly LinkMetric[] = [
       links.flatMap(({ name: link, recoveryPoint }) =>
         (recoveryPoint?.heldBackBy ?? []).map(topic => ({ labels: { link, topic }, value: 1 })),
       ),
+  },
+  {
+    name: 'lockstep_consistency_set_consistent',
+    ofCoordinator: true,
+    type: 'gauge',
+    help:
+      '1 if a failover of the consistency set would end at its cut, and 0 if it would fall back; ' +
+      'absent if that is unknown, or the set is inactive',
+    labels: ['link', 'set'],
+    samples: perSet(({ state }) => (state === 'CONSISTENT' ? 1 : state === 'NO_CUT' ? 0 : null)),
+  },
+  {
+    name: 'lockstep_consistency_set_cut_age_seconds',
+    ofCoordinator: true,
+    type: 'gauge',
+    help: 'Age of the cut of the consistency set; absent if the set has no cut',
+    labels: ['link', 'set'],
+    samples: perSet(({ cutAgeMs }) => secondsOf(cutAgeMs ?? undefined)),
   },
   {
     name: 'lockstep_mirror_stranded_records',
