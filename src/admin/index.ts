@@ -1,5 +1,6 @@
 /** The public API of the npm package. */
 export type { MirrorAction, MirrorActionOptions } from '../core/mirror-actions.ts'
+export type { ConsistencySetData, FailoverConsistencyData } from '../rest/schemas/consistency.ts'
 export type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
 export type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
 export type { LinkGroupData } from '../rest/schemas/groups.ts'
@@ -8,6 +9,7 @@ export type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
 export type { BatchesData, ExportedRange, RecopyData } from '../rest/schemas/recopy.ts'
 export type { SourceTopicData } from '../rest/schemas/source-topics.ts'
 export type {
+  ConsistencyState,
   GroupSyncState,
   Health,
   LinkState,

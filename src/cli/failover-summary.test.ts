@@ -1,10 +1,11 @@
 /** The result of a failover fits on one screen, and piped output keeps its table. */
-import { doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../core/warning-codes.ts'
 import { coded } from '../core/warnings.ts'
 import type { AlterMirrorRow } from '../link/api/engine-api.ts'
+import { cutWarnings } from '../link/consistency/cut-report.ts'
 import { FakeEngine, fakeLink, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep } from './fakes/run-command.ts'
 
@@ -94,6 +95,26 @@ test('--details and piped output have the tables, and only a screen gets new col
   const { out, err } = await lockstep(engine, ['mirror', 'failover-report', '--link', 'west', '--details'])
   match(out, /^topic-3 +3 +topic-3 +0 +1 +9$/m, out + err)
   match(out, /10 \+ about 30/)
+})
+
+test('each set has one outcome, in the prompt, the summary, the details and the report', async () => {
+  const engine = engineWith(index => `topic-${index}`, [])
+  engine.rows = engine.rows.map(({ mirrorTopicName, lags, partitions }, index): AlterMirrorRow => {
+    const exportDirectory = `/exports/${mirrorTopicName}-2030-01-31T10-00-00-000Z`
+    const consistency =
+      index < 10
+        ? { set: 'bank', isConsistent: true, reason: null, cutTimeMs: 1, exportedRecords: 3, exportDirectory }
+        : { set: 'shop', isConsistent: false, reason: 'why', cutTimeMs: 1, exportedRecords: 0, exportDirectory: null }
+    const row = { mirrorTopicName, lags, partitions, errorCode: null, errorMessage: null, openTransactions: 0 }
+    return { ...row, consistency, warnings: cutWarnings(consistency) }
+  })
+  const report = ['mirror', 'failover-report', '--link', 'west']
+  for (const args of [FAILOVER.slice(0, -1), FAILOVER, [...FAILOVER, '--details'], report, [...report, '--details']]) {
+    const { out, err, asked } = await lockstep(engine, args, 'n', 80)
+    const text = [...asked, out, err].join(' ').replace(/\s+/g, ' ')
+    deepStrictEqual(text.match(/set "\w+"|exported/g), ['set "shop"', 'set "bank"', 'exported'], text)
+    match(text, /"shop" did not fail over exactly once: why\..* 30 records beyond the cut to \/exports\/\*-2030-/)
+  }
 })
 
 test('a topic without a mirror counts as lost, and a group that needs a reset comes first', async () => {

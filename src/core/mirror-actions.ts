@@ -21,7 +21,7 @@ export const mirrorActionOptions = {
   },
   useLatestOffsets: {
     field: 'use_latest_offsets',
-    summary: 'keep the latest group offsets, even if output for them is not mirrored',
+    summary: 'keep the latest group offsets, even if output for them is not mirrored, and give up any consistent cut',
   },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },

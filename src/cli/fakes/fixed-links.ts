@@ -52,6 +52,17 @@ const link = (name: string, change: object = {}) => ({
     held_back_by: ['payments'],
     error: null,
   },
+  consistency_sets: [
+    {
+      name: 'bank',
+      topics: ['orders', 'payments'],
+      groups: ['billing'],
+      state: 'CONSISTENT',
+      reason: 'the cut is 3 min 20 s old, because the mirror payments has failed',
+      cut_time_ms: 1_790_000_000_000,
+      cut_age_ms: 200_000,
+    },
+  ],
   troubled_mirror_count: 0,
   mirror_problems: [
     { mirror_topic_name: 'payments', mirror_status: 'FAILED', reason: 'the source topic was deleted and recreated' },

@@ -37,8 +37,8 @@ export const WATCH_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'tail read',
-    text: 'print the records that truncate-and-restore exported, with the outcome of their transactions',
-    argument: '<file...>',
+    text: 'print the records that a restore or a failover exported, with the outcome of their transactions',
+    argument: '<file-or-directory...>',
     completes: ['files'],
     options: [
       { flags: '--from-offset <offset>', text: 'first offset to print' },

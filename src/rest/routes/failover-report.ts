@@ -3,6 +3,7 @@ import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'
 import { segment } from '../resource-urls.ts'
+import { setOutcomes } from '../schemas/consistency-text.ts'
 import { LinkParams } from '../schemas/envelope.ts'
 import { failoverSummary } from '../schemas/failover-text.ts'
 import { FailoverReportData } from '../schemas/mirrors.ts'
@@ -24,7 +25,7 @@ export function failoverReportRoutes(app: RestApp, context: RestContext): void {
         kind: 'KafkaFailoverReportData' as const,
         metadata: { self: `${link}/failover-report`, resource_name: null },
         time_ms: timeMs,
-        summary: { lost, repeated, findings: risks.map(({ full }) => full) },
+        summary: { lost, repeated, findings: [...setOutcomes(data, timeMs ?? 0), ...risks].map(({ full }) => full) },
         data,
       } satisfies FailoverReportData
     },

@@ -4,12 +4,13 @@ import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
+import { endsAtCut, withoutSetWarnings } from './consistency-text.ts'
 import type { AlterRow } from './mirrors.ts'
 
 export interface FailoverSummary {
   readonly lost: string
   readonly repeated: string
-  /** One for each cause, the most serious first. */
+  /** One for each cause, the most serious first. `setOutcomes` has those of consistency sets. */
   readonly risks: readonly Risk[]
 }
 
@@ -58,7 +59,7 @@ const OF_REQUEST: readonly string[] = [
 
 export function failoverSummary(rows: readonly AlterRow[]): FailoverSummary {
   const accepted = rows.filter(row => !row.error_code)
-  return { lost: lostText(accepted), repeated: repeatedText(accepted), risks: risksOf(rows) }
+  return { lost: lostText(accepted), repeated: repeatedText(accepted), risks: risksOf(rows.map(withoutSetWarnings)) }
 }
 
 function lostText(rows: readonly AlterRow[]): string {
@@ -72,20 +73,22 @@ function lostText(rows: readonly AlterRow[]): string {
     name => !named.has(name),
   )
   const records = counted(sum(lagging.map(lagOf)), 'record')
+  const atCut = rows.filter(endsAtCut).length
+  const later =
+    atCut === 0
+      ? 'accepted after its last response'
+      : `committed after the cut${atCut < rows.length ? ', or for other topics after its last response' : ''}`
   return sentences(
     lagging.length > 0 && `${records} of ${namesOf([...named])}.`,
     unknown > 0 && `An unknown number in ${counted(unknown, 'partition')}.`,
     others.length > 0 && `Possibly records of ${namesOf(others)}.`,
     aborted > 0 && `${counted(aborted, 'open transaction')}.`,
-    lagging.length + others.length + unknown + aborted > 0
-      ? 'Also what the source accepted after its last response.'
-      : 'Only what the source accepted after its last response.',
+    `${lagging.length + others.length + unknown + aborted > 0 ? 'Also' : 'Only'} what the source ${later}.`,
   )
 }
 
 function repeatedText(rows: readonly AlterRow[]): string {
   const offsets = rows.flatMap(row => row.group_offsets ?? [])
-  if (offsets.length === 0) return 'Unknown, because no group offsets are known for these topics.'
   const groupsWith = (count: (offset: (typeof offsets)[number]) => unknown): string[] => [
     ...new Set(offsets.filter(count).map(offset => offset.group_id)),
   ]
@@ -94,13 +97,19 @@ function repeatedText(rows: readonly AlterRow[]): string {
     ({ repeated_records: known, estimated_repeats: more }) => (known ?? null) === null || (more ?? null) === null,
   )
   const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
-  return (
-    sentences(
-      rewound.length > 0 && `${records} that ${namesOf(rewound)} had committed.`,
-      estimateText(rows),
-      unknown.length > 0 && `An unknown number for ${namesOf(unknown)}.`,
-    ) || 'Only what the groups had not committed at the source.'
+  const found = sentences(
+    rewound.length > 0 && `${records} that ${namesOf(rewound)} had committed.`,
+    estimateText(rows),
+    unknown.length > 0 && `An unknown number for ${namesOf(unknown)}.`,
   )
+  const usual =
+    offsets.length === 0
+      ? 'Unknown, because no group offsets are known for these topics.'
+      : 'Only what the groups had not committed at the source.'
+  if (!rows.some(endsAtCut)) return found || usual
+  const others = rows.filter(row => !endsAtCut(row))
+  const ofOthers = found || (others.length > 0 && `Other topics: ${repeatedText(others)}`)
+  return sentences('Nothing for the groups of a consistent set.', ofOthers)
 }
 
 /** Undefined if the groups have probably processed nothing after the last sync. */

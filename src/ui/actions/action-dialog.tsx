@@ -29,7 +29,10 @@ export interface ActionDialogProps {
 const RECOVERY_CHOICES: readonly (readonly [MirrorActionOption | undefined, string])[] = [
   [undefined, 'The recovery point, unless it rewinds them by more than consumer.offset.rewind.max.ms'],
   ['useRecoveryPoint', 'The recovery point, however old it is'],
-  ['useLatestOffsets', 'Their latest offsets, even if their output is not mirrored'],
+  [
+    'useLatestOffsets',
+    'Their latest offsets, even if their output is not mirrored. This also gives up any consistent cut',
+  ],
 ]
 
 const isRecoveryOption = (flag: MirrorActionOption): boolean => RECOVERY_CHOICES.some(([option]) => option === flag)
@@ -91,7 +94,9 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
             {capitalized(mirrorActionOptions[flag].summary)}
           </label>
         ))}
-      {action === 'failover' && dry.value?.some(row => row.recovery_point) ? <RecoveryChoice flags={flags} /> : null}
+      {action === 'failover' && dry.value?.some(row => row.recovery_point ?? row.consistency) ? (
+        <RecoveryChoice flags={flags} />
+      ) : null}
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure error={error.value} />
       {dry.value ? <ImpactOfRows action={action} rows={dry.value} /> : error.value ? null : <Nothing>Loading…</Nothing>}

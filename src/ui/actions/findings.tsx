@@ -1,4 +1,6 @@
 /** The warnings and group offset ages of an action. Both its dry run and its result show them. */
+import { useMemo } from 'preact/hooks'
+import { setOutcomes, withoutSetWarnings } from '../../rest/schemas/consistency-text.ts'
 import { healthWords } from '../../rest/schemas/health-text.ts'
 import { Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
@@ -9,7 +11,16 @@ import { SplitTransactions } from './split-transactions.tsx'
 const WARNINGS_SHOWN = 3
 const GROUPS_SHOWN = 100
 
-export function Findings({ rows }: { readonly rows: readonly AlterRow[] }) {
+interface FindingsProps {
+  readonly rows: readonly AlterRow[]
+  /** Of a failover in the past. */
+  readonly timeMs?: number
+}
+
+export function Findings({ rows: all, timeMs }: FindingsProps) {
+  // The age of a cut must not grow while the result stays open.
+  const sets = useMemo(() => setOutcomes(all, timeMs ?? Date.now()), [all, timeMs])
+  const rows = all.map(withoutSetWarnings)
   const notices = [...healthWarnings(rows), ...new Set(rows.flatMap(row => row.warnings))].map(warning => (
     <Notice key={warning} tone="warn">
       {warning}
@@ -17,6 +28,11 @@ export function Findings({ rows }: { readonly rows: readonly AlterRow[] }) {
   ))
   return (
     <>
+      {sets.map(({ set, isConsistent, full }) => (
+        <Notice key={set} tone={isConsistent ? 'good' : 'bad'}>
+          {full}
+        </Notice>
+      ))}
       {notices.slice(0, WARNINGS_SHOWN)}
       {notices.length > WARNINGS_SHOWN ? (
         <details>

@@ -18,6 +18,8 @@ const TONES: Readonly<Record<string, Tone>> = {
   YES: 'good',
   EQUAL: 'good',
   COMPLETED: 'good',
+  CONSISTENT: 'good',
+  INACTIVE: 'calm',
   PAUSED: 'calm',
   LINK_PAUSED: 'calm',
   STOPPED: 'calm',

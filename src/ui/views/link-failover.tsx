@@ -37,7 +37,7 @@ export function LinkFailover({ link }: { readonly link: string }) {
       <details>
         <summary>Details</summary>
         <div class="stack tight">
-          <Findings rows={report.data} />
+          <Findings rows={report.data} timeMs={report.time_ms} />
         </div>
       </details>
     </section>

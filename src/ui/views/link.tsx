@@ -20,6 +20,7 @@ import { LinkFailover } from './link-failover.tsx'
 import { LinkGroups } from './link-groups.tsx'
 import { LinkMirrors } from './link-mirrors.tsx'
 import { LinkSchemas } from './link-schemas.tsx'
+import { LinkSets } from './link-sets.tsx'
 import { LinkTasks } from './link-tasks.tsx'
 import { CopyMetrics, MirrorCounts, remoteLabel } from './overview.tsx'
 
@@ -78,6 +79,7 @@ export function LinkView({ name, tab, status }: LinkViewProps) {
       )}
       {tab === 'cutover' ? null : <CutoverNotice link={name} />}
       <Metrics link={link} />
+      {link.consistency_sets ? <LinkSets sets={link.consistency_sets} /> : null}
       {link.link_mode === 'SOURCE' ? (
         <>
           <Notice tone="calm">

@@ -1,6 +1,6 @@
 // The contract of mirrors: M1 to M11 of the REST surface.
 import { taskErrors } from './links.ts'
-import { fields, filled, item, listOf, many, nothing, oneOf, orNull, type Shape, text, whole } from './shapes.ts'
+import { fields, filled, flag, item, listOf, many, nothing, oneOf, orNull, type Shape, text, whole } from './shapes.ts'
 
 /** null = the node that knows did not answer. */
 const mirrorLag = fields({ partition: whole, lag: orNull(whole), last_source_fetch_offset: whole })
@@ -47,37 +47,49 @@ export const mirrorWithErrors: Shape = item('KafkaMirrorData', {
 })
 export const mirrorList = listOf('KafkaMirrorDataList', mirror)
 
+export const consistency = fields({
+  set: filled,
+  is_consistent: flag,
+  reason: orNull(filled),
+  cut_time_ms: orNull(whole),
+  exported_records: orNull(whole),
+  export_directory: orNull(filled),
+})
+
 /** The answer of a verb; `kind` names what was done. */
 export const altered = (kind: string): Shape =>
   fields({
     kind: { const: kind },
     metadata: fields({ self: text }, { resource_name: orNull(text) }),
     data: many(
-      fields({
-        kind: { const: 'AlterMirrorsData' },
-        metadata: fields({ self: text }),
-        mirror_topic_name: filled,
-        error_code: orNull(whole),
-        error_message: orNull(text),
-        mirror_lags: many(mirrorLag),
-        messages_truncated: orNull(whole),
-        partition_level_truncation_data: many(
-          fields({ partition_id: whole, offset_truncated_to: whole, messages_truncated: whole }),
-        ),
-        // Additions of section B.
-        partitions: many(
-          fields({
-            partition: whole,
-            end_offset: orNull(whole),
-            stop_offset: orNull(whole),
-            last_known_lag: orNull(whole),
-            waiting_for: orNull(text),
-          }),
-        ),
-        open_transactions: whole,
-        groups_behind: many(text),
-        groups_in_use: many(text),
-        retention_bytes_at_risk: orNull(whole),
-      }),
+      fields(
+        {
+          kind: { const: 'AlterMirrorsData' },
+          metadata: fields({ self: text }),
+          mirror_topic_name: filled,
+          error_code: orNull(whole),
+          error_message: orNull(text),
+          mirror_lags: many(mirrorLag),
+          messages_truncated: orNull(whole),
+          partition_level_truncation_data: many(
+            fields({ partition_id: whole, offset_truncated_to: whole, messages_truncated: whole }),
+          ),
+          // Additions of section B.
+          partitions: many(
+            fields({
+              partition: whole,
+              end_offset: orNull(whole),
+              stop_offset: orNull(whole),
+              last_known_lag: orNull(whole),
+              waiting_for: orNull(text),
+            }),
+          ),
+          open_transactions: whole,
+          groups_behind: many(text),
+          groups_in_use: many(text),
+          retention_bytes_at_risk: orNull(whole),
+        },
+        { consistency },
+      ),
     ),
   })

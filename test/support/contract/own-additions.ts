@@ -1,4 +1,5 @@
 // The contract of section B: what this node adds to the surface that clients know.
+import { consistency } from './mirrors.ts'
 import { fields, filled, flag, item, listOf, many, oneOf, orNull, text, whole } from './shapes.ts'
 
 export const nodeList = listOf(
@@ -52,7 +53,7 @@ export const linkSubjectList = listOf(
 export const failoverReport = item('KafkaFailoverReportData', {
   time_ms: orNull(whole),
   summary: fields({ lost: filled, repeated: filled, findings: many(filled) }),
-  data: many(fields({ mirror_topic_name: filled, warnings: many(text) })),
+  data: many(fields({ mirror_topic_name: filled, warnings: many(text) }, { consistency })),
 })
 
 export const recordBatches = item('KafkaRecordBatchesData', {

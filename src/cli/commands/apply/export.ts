@@ -32,7 +32,7 @@ async function exportLink({ admin, terminal }: CommandContext, link: LinkData): 
   })
   const configs = Object.entries(definition.configs).map(([key, text]) => [
     key,
-    key.endsWith('.filters') && text.startsWith('{') ? JSON.parse(text) : text,
+    /\.(filters|sets)$/.test(key) && text.startsWith('{') ? JSON.parse(text) : text,
   ])
   return { name, clusterId: otherClusterOf(link), configs: Object.fromEntries(configs), mirrors }
 }

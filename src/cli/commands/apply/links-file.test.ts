@@ -74,9 +74,15 @@ test('each mistake in a links file is reported with its line', () => {
     [`${link}  configs:\n    <<: {a: b}\n    <<: {a: c}`, /:5: .*must be unique; .*<<: \[\*first, \*second\]$/],
     [`${link}  configs:\n    <<: text`, /:4: << takes a mapping/],
     [`x-a: &a\n  client.id:\n${link}  configs: {<<: *a}`, /:2: "client.id" has no value/],
-    [`${link}  configs:\n    client.id: {{ id }}`, /:4: .*unrendered template.*only filters take a mapping/],
+    [
+      `${link}  configs:\n    client.id: {{ id }}`,
+      /:4: .*unrendered template.*only filters and consistency sets take a mapping/,
+    ],
     [`${link}  configs:\n    bootstrap.servers: {{ host }}:9092`, /:4: .*unrendered template/],
-    [`${link}  configs:\n    client:\n      id: a`, /:4: "client" must be a value.*only filters take a mapping/],
+    [
+      `${link}  configs:\n    client:\n      id: a`,
+      /:4: "client" must be a value.*only filters and consistency sets take a mapping/,
+    ],
     [`${link}  mirrors: [*]`, /:3: .*write "\*"$/],
     [`${link}  mirrors:\n  - topic: * # all`, /:4: .*write "\*"$/],
     [`${link}  mirrors:\n  - *-eu`, /:4: .*put it in quotes$/],

@@ -108,7 +108,10 @@ function documentsIn(text: string, file: string): YamlDocument[] {
   }
 }
 
-const plainList = (key: string): string => `"${key}" is a plain list, which belongs under "${FILTER_LISTS.get(key)}:"`
+/** The properties that hold JSON, and the key of their list. */
+const JSON_LISTS = new Map([...FILTER_LISTS, ['mirror.consistency.sets', 'sets']])
+
+const plainList = (key: string): string => `"${key}" is a plain list, which belongs under "${JSON_LISTS.get(key)}:"`
 
 const TYPE_NAMES: Readonly<Record<string, string>> = { object: 'a mapping', array: 'a list', string: 'a value' }
 
@@ -141,7 +144,7 @@ function schemaProblems(error: TLocalizedValidationError, locate: Locate): strin
     case 'minLength':
       return problem('must not be empty')
     case 'type':
-      if (FILTER_LISTS.has(path.at(-2) ?? '')) return [`${locate(path.slice(0, -1))}: ${plainList(path.at(-2) ?? '')}`]
+      if (JSON_LISTS.has(path.at(-2) ?? '')) return [`${locate(path.slice(0, -1))}: ${plainList(path.at(-2) ?? '')}`]
       if (path.at(-2) === 'configs') return problem('has no value; remove it, or write "" for the empty string')
       return problem(
         `must be ${[error.params.type]
@@ -172,10 +175,11 @@ function declaredLink(
 
 function shapeProblems(name: string, value: string | object): string[] {
   if (typeof value === 'string') return []
-  if (Array.isArray(value)) return FILTER_LISTS.has(name) && value.length > 0 ? [plainList(name)] : []
-  // The node suggests the right name for a misspelt filter property.
-  if (name.includes('filter')) return []
-  return [`"${name}" must be a value or a list, because only filters take a mapping; write property names with dots`]
+  if (Array.isArray(value)) return JSON_LISTS.has(name) && value.length > 0 ? [plainList(name)] : []
+  // The node suggests the right name for a misspelt property.
+  if (/filter|consistency/.test(name)) return []
+  const cause = 'only filters and consistency sets take a mapping'
+  return [`"${name}" must be a value or a list, because ${cause}; write property names with dots`]
 }
 
 function declaration(configs: FileConfigs | undefined, locate: Locate): Declaration {

@@ -89,7 +89,7 @@ export function pastingProblems(text: string, file: string): string[] {
 }
 
 const TEMPLATE =
-  '{{ … }} is an unrendered template. YAML reads it as a mapping, and only filters take a mapping; ' +
+  '{{ … }} is an unrendered template. YAML reads it as a mapping, and only filters and consistency sets take a mapping; ' +
   'render the file first'
 
 /** Explains the syntax error of a line that has a well-known mistake. */

@@ -20,7 +20,7 @@ interface CanaryRequest {
 }
 
 const GROUP_FILTERS = 'consumer.offset.group.filters'
-/** The properties of the original link that shape a mirror or its failover. */
+/** The properties of the original link that shape a mirror or its failover. A set needs more than the one topic. */
 const COPIED =
   /^(consumer\.offset\.|topic\.config\.sync\.|mirror\.(replication\.factor|start\.offset\.spec|keep\.retention|failover\.|max\.bytes))/
 const COPYING = ['NOT_CAUGHT_UP', 'LAGGING', 'VISIBLE_FILLERS']

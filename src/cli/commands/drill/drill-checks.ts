@@ -6,6 +6,8 @@ import type { GroupSyncState } from '../../../core/link-states.ts'
 import { listed } from '../../../core/listed.ts'
 import type { WarningCode } from '../../../core/warning-codes.ts'
 import type { NodeData } from '../../../rest/schemas/clusters.ts'
+import type { ConsistencySetData } from '../../../rest/schemas/consistency.ts'
+import { cutText, endsAtCut } from '../../../rest/schemas/consistency-text.ts'
 import { failoverSummary } from '../../../rest/schemas/failover-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
@@ -62,6 +64,7 @@ const OF_OTHER_CHECKS: readonly string[] = [
   'QUOTAS_NOT_COPIED',
   'GROUP_CONFIGS_DIFFER',
   'GROUP_CONFIGS_UNKNOWN',
+  'CUT_NOT_USED',
 ] satisfies WarningCode[]
 
 /** In every other state, the group would not resume at its position. */
@@ -74,6 +77,9 @@ const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
   IN_USE: 'WARNING',
   INCOMPLETE: 'WARNING',
 } satisfies Partial<Record<GroupSyncState, FindingStatus>>
+
+/** `judgeSets` reports it once for each set. */
+const NO_CUT = 'NO_CONSISTENT_CUT' satisfies HealthCode
 
 const isOptional = (subject: string): boolean => optionalSubjects.some(each => each === subject)
 
@@ -108,7 +114,7 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
   const healthy = mirrors.filter(({ health }) => health === 'HEALTHY').length
   return {
     summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${counted(nodes.length, 'node')}`,
-    findings: [...ofMirrors, ...ofLink, ...ofNodes],
+    findings: [...ofMirrors, ...ofLink, ...ofNodes].filter(({ code }) => code !== NO_CUT),
   }
 }
 
@@ -140,6 +146,17 @@ export function judgeRecoveryPoint({ recovery_point: point }: LinkData): Outcome
     findings.push(found('FAILED', 'The recovery point is older than the objective.', { topics }))
   if (objectiveMs === null) return { summary: age, findings: [...findings, unset] }
   return { summary: `${age}, with an objective of ${durationText(objectiveMs)}`, findings }
+}
+
+/** `rows` are those of the dry run, which reads the logs and may find what the state does not show yet. */
+export function judgeSets(sets: readonly ConsistencySetData[], rows: readonly AlterRow[]): Outcome {
+  const findings = sets.flatMap(({ name, state, reason }) => {
+    if (state === 'INACTIVE') return found('WARNING', `The set "${name}" is INACTIVE: ${reason}`)
+    if (state !== 'CONSISTENT') return found('FAILED', `The set "${name}" is ${state}: ${reason}`, { code: NO_CUT })
+    const fallback = rows.find(row => row.consistency?.set === name && !endsAtCut(row))?.consistency
+    return fallback ? found('FAILED', `The set "${name}" would fall back: ${fallback.reason}`, { code: NO_CUT }) : []
+  })
+  return { summary: listed(sets.map(set => `${set.name} (${cutText(set)})`)), findings }
 }
 
 export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[]): Outcome {
@@ -190,10 +207,13 @@ export function costOf(link: LinkData, topics: readonly string[], rows: readonly
   const ageMs = link.recovery_point?.age_ms ?? null
   // The dry run counts on a final offset sync, which a lost source does not allow.
   const since = ageMs === null ? 'since the last offset sync' : `in the last ${durationText(ageMs)}`
+  const groups = rows.some(endsAtCut) ? 'groups outside the sets' : 'groups'
   const hasGroups = rows.some(row => row.group_offsets?.length)
   return {
     lost: isOutdated ? `Unknown, because the lag of ${listed(outdated, 3)} is outdated.` : lost,
-    repeated: hasGroups ? `${repeated} If the source is lost, groups repeat what they processed ${since}.` : repeated,
+    repeated: hasGroups
+      ? `${repeated} If the source is lost, ${groups} repeat what they processed ${since}.`
+      : repeated,
     known_lost_records:
       isOutdated || lags.includes(null) ? null : lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0),
   }

@@ -28,6 +28,7 @@ export const CHECK_TITLES = {
   mirrors: 'Mirrors',
   topics: 'Topics',
   recovery_point: 'Recovery point',
+  consistency: 'Consistency',
   failover: 'Dry run',
   records: 'Records',
   comparison: 'Comparison',

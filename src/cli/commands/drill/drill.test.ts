@@ -127,6 +127,20 @@ test('the cost is unknown if a topic is refused, or its lag is unknown or outdat
   match((await drillWith({ row: warning('LAG_OUTDATED') })).cost?.lost ?? '', /^Unknown, because the lag of orders is/)
 })
 
+test('a set passes only if it has a cut, and its dry run ends there', async () => {
+  const check = async (state: string, isConsistent: boolean): Promise<unknown[]> => {
+    const set = { name: 'bank', state, reason: 'a cause', cut_age_ms: state === 'NO_CUT' ? null : 2000 }
+    const consistency = { set: 'bank', is_consistent: isConsistent, reason: 'a cause' }
+    const row = { consistency, ...warning(isConsistent ? 'GROUPS_REWOUND' : 'CUT_NOT_USED') }
+    const report = await drillWith({ link: { consistency_sets: [set] }, row })
+    return [unpassed(report), report.checks.find(({ name }) => name === 'consistency')?.summary]
+  }
+  deepEqual(await check('CONSISTENT', true), ['', 'bank (cut 2 s old)'])
+  deepEqual(await check('CONSISTENT', false), ['consistency FAILED', 'bank (cut 2 s old)'])
+  deepEqual(await check('UNKNOWN', true), ['consistency FAILED', 'bank (cut 2 s old)'])
+  deepEqual(await check('NO_CUT', false), ['consistency FAILED', 'bank (no cut)'])
+})
+
 test('an accepted finding is a warning, and the report says so', async () => {
   const report = await drillWith({ verification: finding('WARNING', 'LOCKOUT') }, {}, ['LOCKOUT'])
   equal(report.result, 'WARNING')

@@ -17,6 +17,7 @@ import {
   judgeMirrors,
   judgeRecords,
   judgeRecoveryPoint,
+  judgeSets,
   judgeTopics,
 } from './drill-checks.ts'
 import { type CheckName, checkOf, type DrillReport, found, type Outcome, resultOf, unknown } from './drill-report.ts'
@@ -116,15 +117,16 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
     admin.alterMirrors(name, 'failover', { pattern: '.*' }, { validateOnly: true }).then(
       all => {
         const rows = all.filter(row => selected.has(row.mirror_topic_name))
-        return { outcome: judgeDryRun(topics, rows), cost: costOf(link, topics, rows) }
+        return { outcome: judgeDryRun(topics, rows), cost: costOf(link, topics, rows), rows }
       },
-      error => ({ outcome: unknown('The request has failed', messageOf(error)), cost: null }),
+      error => ({ outcome: unknown('The request has failed', messageOf(error)), cost: null, rows: [] }),
     ),
   ])
   const outcomes = {
     mirrors: judgeMirrors(link, mirrors, nodes),
     topics: ofTopics,
     recovery_point: judgeRecoveryPoint(link),
+    ...(link.consistency_sets && { consistency: judgeSets(link.consistency_sets, dryRun.rows) }),
     failover: dryRun.outcome,
     // A verification would wait for an unavailable source until the timeout.
     ...(ofTopics.findings.some(({ status }) => status === 'UNKNOWN')

@@ -1,6 +1,7 @@
 /** `lockstep link describe` */
 
 import { durationText } from '../../../core/duration-text.ts'
+import { setDetails } from '../../../rest/schemas/consistency-text.ts'
 import { isProgress } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
@@ -34,6 +35,8 @@ const FOR_PEOPLE: readonly Column<{ link: LinkData }>[] = [
   },
 ]
 
+const WITH_ROWS = ['CUTOVER_IN_PROGRESS', 'NO_CONSISTENT_CUT', 'CUT_STALLED']
+
 function ageText(point: RecoveryPointData): string {
   const notes = recoveryNotes(point, durationText)
   return orUnknown(point.age_ms, durationText) + (notes.length > 0 ? ` (${notes.join('; ')})` : '')
@@ -41,7 +44,7 @@ function ageText(point: RecoveryPointData): string {
 
 export const describeLink: CommandAction = async (context, [name = '']) => {
   const link = await context.admin.describeLink(name)
-  const { catch_up: catchUp, cutover, recovery_point: point } = link
+  const { catch_up: catchUp, cutover, recovery_point: point, consistency_sets: sets } = link
   const columns = [...linkColumns, ...healthColumns(context), STATES, ...(context.format === 'human' ? FOR_PEOPLE : [])]
   if (point)
     columns.push({
@@ -50,13 +53,21 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
       value: () => point,
       text: () => ageText(point),
     })
+  if (context.format === 'human')
+    for (const set of sets ?? [])
+      columns.push({
+        heading: 'Consistency Set',
+        key: '',
+        value: () => `${set.name}: ${set.state} (${setDetails(set)})`,
+      })
+  else if (sets) columns.push({ heading: 'Consistency Sets', key: 'consistency_sets', value: () => sets })
   if (catchUp)
     columns.push({ heading: 'Catch-up', key: 'catch_up', value: () => catchUp, text: () => catchUpDetails(catchUp) })
   if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })
   printOne(context, { link, topic: undefined }, columns)
-  // The cutover and the catch-up have rows of their own.
+  // The cutover, the sets and the catch-up have rows of their own.
   const reasons = link.health_reasons?.filter(
-    reason => reason.code !== 'CUTOVER_IN_PROGRESS' && !(catchUp && isProgress(reason, catchUp)),
+    reason => !WITH_ROWS.includes(reason.code) && !(catchUp && isProgress(reason, catchUp)),
   )
   warnOfLinkProblems(context, reasons ? { ...link, health_reasons: reasons } : link)
 }

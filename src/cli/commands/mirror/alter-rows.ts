@@ -53,7 +53,7 @@ function topicColumns(results: readonly AlterRow[]): Column<Row>[] {
     .filter(key => results.some(result => (result[key]?.length ?? 0) > 0))
     .map((key): Column<Row> => ({ heading: key, key, value: row => byTopic.get(row.topic)?.[key] ?? [] }))
   // Each row gets a copy, because YAML would print a shared object as an alias.
-  const objects = (['recovery_point', 'split_transactions'] as const)
+  const objects = (['recovery_point', 'split_transactions', 'consistency'] as const)
     .filter(key => results.some(result => result[key]))
     .map(
       (key): Column<Row> => ({

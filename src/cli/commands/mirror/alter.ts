@@ -7,6 +7,7 @@ import {
   mirrorActions,
   RESTART_CLIENTS,
 } from '../../../core/mirror-actions.ts'
+import { setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
@@ -98,8 +99,13 @@ async function confirmAction(
 ): Promise<void> {
   const prompt = PROMPTS[action]
   if (!prompt || options.force || !context.terminal.interactive) return
-  const preview = accepted(await dryRun())
-  const warnings = new Set([...dryRunWarnings(preview).map(asSentence), ...preview.flatMap(row => row.warnings ?? [])])
+  const preview = accepted(await dryRun()).map(withoutSetWarnings)
+  const sets = setOutcomes(preview, Date.now()).map(({ full }) => full)
+  const warnings = new Set([
+    ...sets,
+    ...dryRunWarnings(preview).map(asSentence),
+    ...preview.flatMap(row => row.warnings ?? []),
+  ])
   const impact = prompt(preview, options).filter(Boolean).join(' ')
   const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
   if (preview.length > 0) await confirm(context, false, async () => question)

@@ -1,4 +1,5 @@
 /** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
+import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
 import { estimateText } from '../../../rest/schemas/failover-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -23,7 +24,8 @@ export function printFailover(
   options: Options & { readonly isDry: boolean },
 ): void {
   const { link, details, isDry } = options
-  if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, isDry)
+  const sets = setOutcomes(rows, Date.now())
+  if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, sets, isDry)
   const accepted = rows.filter(row => !isRefused(row))
   const isAtRisk = accepted.some(row => row.retention_bytes_at_risk)
   const steps = [
@@ -35,13 +37,24 @@ export function printFailover(
   ]
   printFailoverSummary(context, rows, {
     headline: `${isDry ? 'Would fail' : 'Failed'} over ${accepted.length} of ${counted(rows.length, 'topic')} of link "${link}".`,
+    sets,
     next: steps.filter(Boolean).join(' '),
     details: isDry || accepted.length === 0 ? 'Add --details.' : detailsCommand(link),
   })
 }
 
-function printDetails(context: CommandContext, rows: readonly AlterRow[], isDry: boolean): void {
-  printAlterRows(context, rows, isDry)
+function printDetails(
+  context: CommandContext,
+  rows: readonly AlterRow[],
+  sets: readonly SetOutcome[],
+  isDry: boolean,
+): void {
+  if (context.format !== 'human') return printAlterRows(context, rows, isDry)
+  printAlterRows(context, rows.map(withoutSetWarnings), isDry)
+  for (const { full } of sets) {
+    context.terminal.out('\n')
+    printText(context.terminal, full)
+  }
   const estimate = estimateText(rows)
   printWarnings(context, [...lossOf(rows, isDry), ...(estimate ? [`Also repeated: ${estimate}`] : [])])
 }
@@ -51,8 +64,9 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
   if (context.format !== 'human') return printData(context, { time_ms: timeMs, topics: rows })
   if (timeMs === null) return printText(context.terminal, `No mirror topic of link "${link}" is failed over.`)
   const headline = `Failed over ${counted(rows.length, 'topic')} of link "${link}" by ${dateText(timeMs)} UTC.`
+  const sets = setOutcomes(rows, timeMs)
   if (!details)
-    return printFailoverSummary(context, rows, { headline, next: MOVE_CLIENTS, details: detailsCommand(link) })
+    return printFailoverSummary(context, rows, { headline, sets, next: MOVE_CLIENTS, details: detailsCommand(link) })
   printText(context.terminal, `${headline}\n`)
-  printDetails({ ...context, hasScreenColumns: true }, rows, false)
+  printDetails({ ...context, hasScreenColumns: true }, rows, sets, false)
 }

@@ -1,4 +1,5 @@
 /** Prints the result of a failover or its dry run on a screen: what is lost, repeated and at risk, and the next step. */
+import type { SetOutcome } from '../../../rest/schemas/consistency-text.ts'
 import { failoverSummary, type Risk } from '../../../rest/schemas/failover-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
@@ -8,6 +9,7 @@ import { counted } from '../../words.ts'
 
 /** The command can print two more lines: the announcement of a dry run, and an error. */
 const LINES_MAX = 23
+const SET_LINES_MAX = 8
 const INDENT = ' '.repeat(10)
 
 export const showsSummary = ({ format, terminal }: CommandContext, details: boolean | undefined): boolean =>
@@ -15,6 +17,7 @@ export const showsSummary = ({ format, terminal }: CommandContext, details: bool
 
 interface Frame {
   readonly headline: string
+  readonly sets: readonly SetOutcome[]
   readonly next: string
   /** How to see the details. A command stays on one line, so that it can be copied. */
   readonly details: string
@@ -26,15 +29,16 @@ export function printFailoverSummary({ terminal }: CommandContext, rows: readonl
   const section = (heading: string, lines: readonly string[]): string[] =>
     lines.map((line, index) => (index === 0 ? styled(terminal, 'bold', heading.padEnd(INDENT.length)) : INDENT) + line)
   const text = (heading: string, value: string): string[] => section(heading, wrap(value, INDENT.length))
+  const item = (value: string): string[] =>
+    wrap(value, INDENT.length + 2).map((line, index) => (index === 0 ? '- ' : '  ') + line)
   const { lost, repeated, risks } = failoverSummary(rows)
   const hasEffect = rows.some(row => !row.error_code && row.partitions.length > 0)
   const before = [
     ...wrap(frame.headline, 0),
+    ...section('Sets', fitted(frame.sets, SET_LINES_MAX, item)),
     ...(hasEffect ? [...text('Lost', lost), ...text('Repeated', repeated)] : []),
   ]
   const after = [...text('Next', frame.next), ...section('Details', [singleLine(frame.details)])]
-  const item = (value: string): string[] =>
-    wrap(value, INDENT.length + 2).map((line, index) => (index === 0 ? '- ' : '  ') + line)
   const listed = fitted(risks, LINES_MAX - before.length - after.length, item)
   terminal.out(`${[...before, ...section('Check', listed), ...after].join('\n')}\n`)
 }

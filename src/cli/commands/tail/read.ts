@@ -1,5 +1,7 @@
-/** `lockstep tail read`: records that a restore cut off, from the files that it exported. Asks no node. */
+/** `lockstep tail read`: prints the records that a restore or a failover has exported. It needs no node. */
 import { isUtf8 } from 'node:buffer'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
 import { recordsOf } from '../../../protocol/batches/records-of.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -60,10 +62,18 @@ export const readTails: CommandAction<Options> = async (context, paths, options)
   const from = wholeNumber('--from-offset', options.fromOffset) ?? 0
   const rows: Row[] = []
   let left = 0
-  for (const path of paths) left += await readFrom(await TailFile.open(path), { from, max, rows })
+  for (const path of (await Promise.all(paths.map(filesOf))).flat())
+    left += await readFrom(await TailFile.open(path), { from, max, rows })
   const columns = context.format === 'human' ? COLUMNS : [...COLUMNS, ...MORE]
   printRows(context, rows, { columns, empty: 'No records.' })
   if (left > 0) printRemaining(context, left)
+}
+
+/** The files of an export's directory. Any other path stands for itself, so that opening it reports what is wrong. */
+async function filesOf(path: string): Promise<string[]> {
+  const names = await readdir(path, { recursive: true }).catch(() => [])
+  const files = names.filter(name => name.endsWith('.log')).sort()
+  return files.length > 0 ? files.map(name => join(path, name)) : [path]
 }
 
 function printRemaining({ terminal }: CommandContext, left: number): void {

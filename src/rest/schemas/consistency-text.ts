@@ -1,0 +1,70 @@
+/** Describes consistency sets and how a failover ends them, for the CLI and the web UI. Pure. */
+import { counted } from '../../core/counted.ts'
+import { durationText } from '../../core/duration-text.ts'
+import { listed } from '../../core/listed.ts'
+import type { WarningCode } from '../../core/warning-codes.ts'
+import type { ConsistencySetData } from './consistency.ts'
+import type { AlterRow } from './mirrors.ts'
+
+export interface SetOutcome {
+  readonly set: string
+  readonly isConsistent: boolean
+  /** The first words of `full`. */
+  readonly brief: string
+  readonly full: string
+}
+
+/** The outcome of the set says the same, and says it once for all its topics. */
+const OF_SETS: readonly string[] = ['CUT_NOT_USED', 'RECORDS_EXPORTED'] satisfies WarningCode[]
+/** The exports of a set differ only in the topic name, which precedes the time of the cut. */
+const TOPIC_OF_EXPORT = /[^/\\]+(?=-\d{4}-\d\d-\d\dT[\d-]+Z$)/
+
+export const cutText = ({ cut_age_ms: ageMs }: ConsistencySetData): string =>
+  ageMs === null ? 'no cut' : `cut ${durationText(ageMs)} old`
+
+/** What to show beside the state of a set. The reason of a stalled cut includes its age. */
+export function setDetails(set: ConsistencySetData): string {
+  const members = `${counted(set.topics.length, 'topic')}, ${counted(set.groups.length, 'group')}`
+  return `${members}; ${set.reason ?? cutText(set)}`
+}
+
+export const endsAtCut = (row: AlterRow): boolean => row.consistency?.is_consistent === true
+
+/** One for each set, and first those that fall back. `atMs` is the time of the failover or of its dry run. */
+export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome[] {
+  const all = rows.flatMap(row => row.consistency ?? [])
+  const outcomes = [...Map.groupBy(all, ({ set }) => set)].map(([set, topics]): SetOutcome => {
+    const isDry = topics.every(({ exported_records: records }) => records === null)
+    const fallback = topics.find(topic => !topic.is_consistent)
+    const cutMs = Math.min(...topics.map(({ cut_time_ms: ms }) => ms ?? atMs))
+    const records = topics.reduce((sum, topic) => sum + (topic.exported_records ?? 0), 0)
+    const directories = topics.flatMap(topic => topic.export_directory ?? [])
+    const places = new Set(directories.map(path => (directories[1] ? path.replace(TOPIC_OF_EXPORT, '*') : path)))
+    const verdict = fallback
+      ? `${isDry ? 'would' : 'did'} not fail over exactly once`
+      : `${isDry ? 'would end' : 'ended'} at its consistent cut`
+    const subject = `The set "${set}" ${verdict}`
+    const sentences = [
+      fallback
+        ? `${subject}: ${fallback.reason}. Transactions can be split, and inputs can be processed twice.`
+        : `${subject}, which ${isDry ? 'is' : 'was'} ${durationText(Math.max(0, atMs - cutMs))} old.`,
+      !fallback && !isDry && 'Start its application with empty local state.',
+      records > 0 &&
+        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${listed([...places])}`,
+    ]
+    return { set, isConsistent: !fallback, brief: `${subject}.`, full: sentences.filter(Boolean).join(' ') }
+  })
+  return outcomes.sort((a, b) => Number(a.isConsistent) - Number(b.isConsistent))
+}
+
+/** The row without what `setOutcomes` reports. */
+export function withoutSetWarnings(row: AlterRow): AlterRow {
+  if (!row.consistency) return row
+  const isKept = (_: string, index: number): boolean => !OF_SETS.includes(row.warning_codes?.[index] ?? '')
+  return {
+    ...row,
+    warnings: row.warnings.filter(isKept),
+    warning_codes: row.warning_codes?.filter(isKept) ?? [],
+    health_reasons: row.health_reasons?.filter(({ code }) => code !== 'NO_CONSISTENT_CUT') ?? [],
+  }
+}
