@@ -21,6 +21,7 @@ interface ServerOptions {
 interface DemoOptions {
   readonly once?: boolean
   readonly cutover?: boolean
+  readonly exactlyOnce?: boolean
   readonly source?: string
   readonly topic?: string
 }
@@ -34,10 +35,10 @@ async function runServer(options: ServerOptions): Promise<number> {
   return run({ config: options.config, set: [...(options.set ?? [])], check: options.check === true })
 }
 
-async function runDemo({ once, cutover, source, topic }: DemoOptions): Promise<number> {
+async function runDemo({ once, cutover, exactlyOnce, source, topic }: DemoOptions): Promise<number> {
   const { runDemo: run } = await import('../demo/run-demo.ts')
   return run(
-    { once: once === true, cutover: cutover === true, source, topic },
+    { once: once === true, cutover: cutover === true, exactlyOnce: exactlyOnce === true, source, topic },
     {
       out: text => process.stdout.write(text),
       err: text => process.stderr.write(printableText(text)),
@@ -140,6 +141,7 @@ export const RUN_NODES: readonly CommandRow[] = [
     options: [
       { flags: '--once', text: 'mirror 200,000 records, kill the source, fail over, compare and exit' },
       { flags: '--cutover', text: 'forward two producers, cut over while they write, check every record and exit' },
+      { flags: '--exactly-once', text: 'run transfers, kill the source, fail over, check the books and exit' },
       { flags: '--source <host:port>', text: 'mirror from your own Kafka cluster instead' },
       { flags: '--topic <name>', text: 'the topic to mirror from it' },
     ],

@@ -22,6 +22,12 @@ test('--cutover takes no other option', () => {
     throws(() => planDemo(options({ cutover: true, ...other })), DemoUsageError)
 })
 
+test('--exactly-once takes no other option', () => {
+  deepStrictEqual(planDemo(options({ exactlyOnce: true })), { kind: 'exactly-once' })
+  for (const other of [{ once: true }, { cutover: true }, { source: 'a:1', topic: 'T' }])
+    throws(() => planDemo(options({ exactlyOnce: true, ...other })), DemoUsageError)
+})
+
 test('a source with a topic is followed', () => {
   deepStrictEqual(planDemo(options({ source: '127.0.0.1:9092', topic: 'T' })), {
     kind: 'follow',

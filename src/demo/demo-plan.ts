@@ -4,6 +4,7 @@
 export interface DemoOptions {
   readonly once: boolean
   readonly cutover?: boolean
+  readonly exactlyOnce?: boolean
   /** `host:port`, or several separated by commas. */
   readonly source: string | undefined
   readonly topic: string | undefined
@@ -18,6 +19,8 @@ export type DemoPlan =
   | { readonly kind: 'once'; readonly records: number }
   /** Two nodes, and producers that run through a cutover. */
   | { readonly kind: 'cutover' }
+  /** Two nodes, transfers in transactions, the source killed, failover, and the books. */
+  | { readonly kind: 'exactly-once' }
   /** One node that mirrors a topic of somebody's own Kafka, a live table until Ctrl-C. */
   | { readonly kind: 'follow'; readonly bootstrap: string; readonly topic: string }
 
@@ -36,6 +39,10 @@ const ADDRESS = /^(\[[0-9a-fA-F:]+\]|[^\s:/[\],]+):(\d{1,5})$/
 /** Throws DemoUsageError. */
 export function planDemo(options: DemoOptions): DemoPlan {
   const { once, source, topic, records = RECORDS_DEFAULT } = options
+  if (options.exactlyOnce) {
+    if (!once && !options.cutover && source === undefined && topic === undefined) return { kind: 'exactly-once' }
+    throw new DemoUsageError('--exactly-once cannot be combined with --once, --cutover, --source or --topic')
+  }
   if (options.cutover) {
     if (!once && source === undefined && topic === undefined) return { kind: 'cutover' }
     throw new DemoUsageError('--cutover cannot be combined with --once, --source or --topic')

@@ -3,6 +3,7 @@ import { RestFailure } from '../admin/rest-failure.ts'
 import { playCutover } from './cutover-demo.ts'
 import { type DemoOptions, type DemoPlan, DemoUsageError, planDemo } from './demo-plan.ts'
 import type { DemoStage } from './demo-stage.ts'
+import { playExactlyOnce } from './exactly-once-demo.ts'
 import { playFollow } from './follow-demo.ts'
 import { playLive } from './live-demo.ts'
 import type { DemoIo } from './live-view.ts'
@@ -37,6 +38,8 @@ async function play(stage: DemoStage, plan: DemoPlan): Promise<string | undefine
       return playOnce(stage, plan.records)
     case 'cutover':
       return playCutover(stage)
+    case 'exactly-once':
+      return playExactlyOnce(stage)
     case 'live':
       await playLive(stage)
       return undefined

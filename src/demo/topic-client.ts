@@ -6,6 +6,9 @@ import type { SourceTopic } from '../core/cluster-metadata.ts'
 import { silentLogger } from '../core/logger.ts'
 import { offsetFromWire } from '../core/offset.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
+import { isControl } from '../protocol/batches/batch-header.ts'
+import { batchesIn, completeBytes } from '../protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../protocol/batches/records-of.ts'
 import { ProduceApi } from '../protocol/messages/00-produce.ts'
 import { InitProducerIdApi } from '../protocol/messages/22-init-producer-id.ts'
 
@@ -21,13 +24,13 @@ export interface PartitionBatches {
 export class TopicClient {
   readonly topic: string
   readonly partitions: number
+  readonly leader: BrokerConnection
   readonly #topicId: SourceTopic['topicId']
   readonly #client: KafkaClient
-  readonly #leader: BrokerConnection
 
   private constructor(client: KafkaClient, leader: BrokerConnection, topic: SourceTopic) {
     this.#client = client
-    this.#leader = leader
+    this.leader = leader
     this.topic = topic.name
     this.#topicId = topic.topicId
     this.partitions = topic.partitions.length
@@ -46,15 +49,19 @@ export class TopicClient {
   }
 
   async initProducerId(): Promise<{ producerId: bigint; producerEpoch: number }> {
-    const { response } = await this.#leader.send(InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: 0 })
+    const { response } = await this.leader.send(InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: 0 })
     const { producerId, producerEpoch } = checked('InitProducerId', response)
     return { producerId, producerEpoch }
   }
 
   /** Appends with acks=all, and returns the base offset in each partition. Several calls may be in flight. */
-  async append(parts: readonly PartitionBatches[]): Promise<Map<number, number>> {
+  async append(
+    parts: readonly PartitionBatches[],
+    transactionalId: string | null = null,
+  ): Promise<Map<number, number>> {
     const partitionData = parts.map(({ partition, batches }) => ({ index: partition, records: batches }))
-    const { response } = await this.#leader.send(ProduceApi, {
+    const { response } = await this.leader.send(ProduceApi, {
+      transactionalId,
       acks: ACKS_ALL,
       timeoutMs: this.#client.options.settings.requestTimeoutMs,
       topicData: [{ name: this.topic, topicId: this.#topicId, partitionData }],
@@ -71,6 +78,22 @@ export class TopicClient {
   /** Batches from `offset` on, at least one below the high watermark. */
   read(partition: number, offset: number): Promise<{ records: Buffer; highWatermark: number }> {
     return this.#client.readBatches(this.topic, partition, { offset, maxBytes: FETCH_BYTES })
+  }
+
+  /** What a read_committed consumer gets from all partitions. */
+  async committedValues(): Promise<string[]> {
+    const values: string[] = []
+    for (let partition = 0; partition < this.partitions; partition++)
+      for (let offset = 0, end = 1; offset < end; ) {
+        const range = { offset, maxBytes: FETCH_BYTES, isolation: 'read_committed' } as const
+        const { records, highWatermark, abortedBatches } = await this.#client.readBatches(this.topic, partition, range)
+        const batches = [...batchesIn(records.subarray(0, completeBytes(records)))]
+        for (const batch of batches.filter(each => !isControl(each) && !abortedBatches?.has(each.baseOffset)))
+          for (const { value } of recordsIn(records, batch)) values.push(String(value))
+        end = highWatermark
+        offset = (batches.at(-1)?.lastOffset ?? end) + 1
+      }
+    return values
   }
 
   close(): void {

@@ -137,6 +137,12 @@ test('it runs two nodes, and its command line makes a topic, a link and a mirror
   for (const { node } of [west, east]) match(node.output(), /"msg":"stopped"/)
 })
 
+test('its demo balances the books after the loss of the source', async () => {
+  const { status, stdout, stderr } = await lockstep(['demo', '--exactly-once'])
+  equal(status, 0, stderr)
+  match(stdout, /^Without a set: .*\nWith the set: +([1-9][\d,]*) debits (\S+) \1 credits \2 0 transfers split\n/)
+})
+
 test('its demo runs two producers through a cutover', async () => {
   const { status, stdout, stderr } = await lockstep(['demo', '--cutover'])
   equal(status, 0, stderr)

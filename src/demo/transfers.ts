@@ -1,0 +1,67 @@
+/** A bank whose transfers are Kafka transactions of version 2: a debit in one topic, and a credit in another. */
+import { checked } from '../client/broker-error.ts'
+import { sleep } from '../core/clock.ts'
+import { buildBatch } from '../protocol/batches/build-batch.ts'
+import { ErrorCode } from '../protocol/errors.ts'
+import { FindCoordinatorApi } from '../protocol/messages/10-find-coordinator.ts'
+import { InitProducerIdApi } from '../protocol/messages/22-init-producer-id.ts'
+import { EndTxnApi } from '../protocol/messages/26-end-txn.ts'
+import type { DemoStage } from './demo-stage.ts'
+import type { TopicClient } from './topic-client.ts'
+
+export interface Transfer {
+  readonly id: number
+  readonly amount: number
+}
+
+const transactionalId = 'bank'
+const PERIOD_MS = 10
+const ABORT_EVERY = 10
+const TRANSACTION_KEY = 1
+const RETRIES_MAX = 1000
+const RETRIED: readonly number[] = [
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.CONCURRENT_TRANSACTIONS,
+]
+
+/** Runs until a request fails, as it does when the node is killed. `onCommit` follows each acknowledged commit. */
+export async function runTransfers(
+  { clock, random, signal }: DemoStage,
+  [debits, credits]: readonly [TopicClient, TopicClient],
+  onCommit: (transfer: Transfer) => void,
+): Promise<never> {
+  const { leader } = debits
+  const retried = async <T extends { errorCode: number }>(
+    api: string,
+    send: () => Promise<{ response: T }>,
+  ): Promise<T> => {
+    for (let retries = 0; ; retries++) {
+      const { response } = await send()
+      if (!RETRIED.includes(response.errorCode) || retries === RETRIES_MAX) return checked(api, response)
+      await sleep(clock, PERIOD_MS, signal)
+    }
+  }
+  // The first lookup creates the coordinator's topic.
+  await leader.send(FindCoordinatorApi, { coordinatorKeys: [transactionalId], keyType: TRANSACTION_KEY })
+  let producer: { producerId: bigint; producerEpoch: number } = await retried('InitProducerId', () =>
+    leader.send(InitProducerIdApi, { transactionalId, transactionTimeoutMs: 60_000 }),
+  )
+  for (let id = 1; ; id++) {
+    signal.throwIfAborted()
+    const { producerId, producerEpoch } = producer
+    const transfer = { id, amount: 1 + Math.floor(random() * 100) }
+    const records = [{ timestamp: BigInt(clock.nowMs()), key: null, value: Buffer.from(JSON.stringify(transfer)) }]
+    // Every transaction has its own epoch, so its sequences begin at 0.
+    const batches = buildBatch({ producerId, producerEpoch, baseSequence: 0, transactional: true, records })
+    for (const client of [debits, credits])
+      await client.append([{ partition: Math.floor(random() * client.partitions), batches }], transactionalId)
+    const committed = id % ABORT_EVERY !== 0
+    producer = await retried('EndTxn', () =>
+      leader.send(EndTxnApi, { transactionalId, producerId, producerEpoch, committed }),
+    )
+    if (committed) onCommit(transfer)
+    await sleep(clock, PERIOD_MS, signal)
+  }
+}
