@@ -86,8 +86,14 @@ const LAST_EPOCH = 32_766
 
 const isSettled = ({ isChosen, outcome }: Transaction): boolean => isChosen || outcome === 'abort'
 const isBelowCut = ({ marker, log, transaction }: Part): boolean => marker < log.cut && isSettled(transaction)
-const isWhole = ({ outcome, parts }: Transaction): boolean =>
-  outcome === 'commit' && parts.some(({ marker, log }) => marker < log.horizon)
+const hasEnded = ({ parts }: Transaction): boolean => parts.some(({ marker, log }) => marker < log.horizon)
+const isWhole = (transaction: Transaction): boolean => transaction.outcome === 'commit' && hasEnded(transaction)
+/** A chosen transaction may depend on this one, which has ended too late to be known in full. */
+const isMissed = ({ transaction, first, log }: Part): boolean =>
+  transaction.outcome !== undefined &&
+  !transaction.isChosen &&
+  !hasEnded(transaction) &&
+  (transaction.epoch === LAST_EPOCH || (transaction.outcome === 'commit' && first < log.consumed))
 
 export class CutFinder {
   readonly #logs: readonly Log[]
@@ -153,11 +159,12 @@ export class CutFinder {
       log.floor = floor[index] ?? 0
     }
     for (const transactions of this.#transactions.values())
-      for (const each of transactions) if (each.epoch === LAST_EPOCH && isWhole(each)) this.#choose(each)
+      for (const each of transactions) if (each.epoch === LAST_EPOCH && hasEnded(each)) this.#choose(each)
     for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
     this.#forgetBelowCut()
-    // Only a consumer that reads uncommitted records can lead the cut this far. A later horizon covers it.
-    if (this.#logs.some(({ cut, horizon }) => cut > horizon)) return { kind: 'incomplete' }
+    // Only the end of a producer id, or a consumer of uncommitted records, leads this far. A later horizon covers it.
+    if (this.#logs.some(({ cut, horizon, parts }) => cut > horizon || parts.some(isMissed)))
+      return { kind: 'incomplete' }
     return this.#blocker() ?? { kind: 'cut', cut: this.#cut() }
   }
 
