@@ -1,22 +1,22 @@
 /** Reports how a failover has ended the topics of a consistency set, or how it would. */
-import { dirname } from 'node:path'
 import { mapAll } from '../../core/bounded-work.ts'
 import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
+import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { coded, distinct, type Warning } from '../../core/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
-import { topicInCut } from '../state/cut-holds.ts'
+import { canBeCut, cutOfMirror, mirrorsInCut, topicInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason } from './cut-decision.ts'
 import { isDecided, membersOf, setOfMirror } from './set-members.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'tailExports'>
+type Parts = Pick<EngineParts, 'desired'>
 
 /** What a request has found of the sets of its topics. */
 export interface SetsReport {
@@ -26,24 +26,33 @@ export interface SetsReport {
 }
 
 /** Of a mirror that a failover has stopped. If one topic of a set has fallen back, all have. */
-export function consistencyOf({ desired, tailExports }: Parts, record: MirrorRecord): FailoverConsistency | undefined {
+export function consistencyOf({ desired }: Parts, record: MirrorRecord): FailoverConsistency | undefined {
   if (!record.cutEnding) return undefined
-  const { set, cutTimeMs, exportedRecords = 0, reason: own } = record.cutEnding
+  const { set, cutTimeMs, exportedRecords = 0, exportDirectory = null, reason: own } = record.cutEnding
   const reason =
     own ??
     desired
       .mirrorsOf(record.linkId)
       .find(({ cutEnding }) => cutEnding?.set === set && cutEnding.cutTimeMs === cutTimeMs && cutEnding.reason)
       ?.cutEnding?.reason
-  const path = tailExports?.pathOf({ topic: record.mirrorTopic, partition: 0, baseOffset: 0, timeMs: cutTimeMs ?? 0 })
   return {
     set,
     isConsistent: reason === undefined,
     reason: reason ?? null,
     cutTimeMs: cutTimeMs ?? null,
     exportedRecords,
-    exportDirectory: exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : null,
+    exportDirectory,
   }
+}
+
+/** The same for a result. It is not consistent while other topics of the cut are still mirrors. */
+export function finalConsistencyOf(parts: Parts, record: MirrorRecord): FailoverConsistency | undefined {
+  const consistency = consistencyOf(parts, record)
+  const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
+  const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record.mirrorTopic) : []
+  if (!consistency || left.length === 0) return consistency
+  const reason = `the failover has not finished for ${listed(left)}. Repeat it before you start the application`
+  return { ...consistency, isConsistent: false, reason }
 }
 
 export function cutWarnings(consistency: FailoverConsistency | undefined): Warning[] {
@@ -52,21 +61,24 @@ export function cutWarnings(consistency: FailoverConsistency | undefined): Warni
   return [
     ...coded(
       'CUT_NOT_USED',
-      reason !== null &&
-        `The consistency set "${set}" does not fail over exactly once: ${reason}. ` +
-          'Transactions can be split, and inputs can be processed twice.',
+      reason !== null && `The consistency set "${set}" does not fail over exactly once: ${reason}.`,
     ),
     ...coded(
       'RECORDS_EXPORTED',
       exportDirectory !== null &&
-        `The link coordinator has exported ${counted(exportedRecords ?? 0, 'record')} beyond the cut to ${exportDirectory}.`,
+        `The link coordinator has exported ${counted(exportedRecords ?? 0, 'record')} beyond the cut to ${exportDirectory}.` +
+          (reason === null ? '' : ' Check whether the topic has kept them before you write them back.'),
     ),
   ]
 }
 
 /** For a failover that runs. The report is complete once all its topics have stopped. */
 export const recordedSets = (parts: Parts & Pick<EngineParts, 'clock'>, linkId: Uuid): SetsReport =>
-  setsReport(parts, linkId, record => ({ consistency: consistencyOf(parts, record) }))
+  setsReport(parts, linkId, (record, row) => {
+    if (!row) return { consistency: consistencyOf(parts, record) }
+    // A cancelled restore or reverse has no partitions in its row.
+    return row.partitions.length > 0 ? { consistency: finalConsistencyOf(parts, record) } : {}
+  })
 
 /** For a dry run. */
 export async function previewSets(
@@ -75,27 +87,27 @@ export async function previewSets(
   request: { readonly topics: readonly string[]; readonly useLatestOffsets?: boolean | undefined },
 ): Promise<SetsReport> {
   const { desired, runtime } = parts
-  const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
+  const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(canBeCut)
   const sets = [...new Set(mirrors.flatMap(record => setOfMirror(desired, record) ?? []))]
   const previews = await mapAll(sets, async (set): Promise<Found> => {
     const cut = desired.cut(linkId, set.name)
     const check = async (): Promise<string | undefined> => {
       if (request.useLatestOffsets) return AS_REQUESTED
       if (cut && isDecided(cut)) return cut.reason
-      const found = await fallbackReason(parts, membersOf(desired, linkId, set), { settles: false })
-      return found ?? runtime(linkId)?.sets.groupProblem(set)
+      return await fallbackReason(parts, membersOf(desired, linkId, set), { settles: false })
     }
-    const reason = (await check().catch(error => `the cut may be torn, because ${messageOf(error)}`)) ?? null
-    const used = reason === null ? cut : undefined
+    const fallback = await check().catch(error => `the cut may be torn, because ${messageOf(error)}`)
+    // The logs end at the cut even if a group cannot be set.
+    const used = fallback === undefined ? cut : undefined
+    const reason = fallback ?? runtime(linkId)?.sets.groupProblem(set) ?? null
     const cutTimeMs = used ? cutTimeOf(parts, used) : null
     const unknown = { exportedRecords: null, exportDirectory: null }
     return { consistency: { set: set.name, isConsistent: reason === null, reason, cutTimeMs, ...unknown }, cut: used }
   })
-  return setsReport(
-    parts,
-    linkId,
-    record => previews.find(({ consistency }) => consistency?.set === setOfMirror(desired, record)?.name) ?? {},
-  )
+  return setsReport(parts, linkId, record => {
+    const name = canBeCut(record) ? setOfMirror(desired, record)?.name : undefined
+    return previews.find(({ consistency }) => consistency?.set === name) ?? {}
+  })
 }
 
 interface Found {
@@ -107,7 +119,7 @@ interface Found {
 function setsReport(
   { desired, clock }: Pick<EngineParts, 'desired' | 'clock'>,
   linkId: Uuid,
-  find: (record: MirrorRecord) => Found,
+  find: (record: MirrorRecord, row?: AlterMirrorRow) => Found,
 ): SetsReport {
   const setsGroup = (record: MirrorRecord, group: string): boolean => {
     const set = setOfMirror(desired, record)
@@ -117,14 +129,17 @@ function setsReport(
   }
   const report = (row: AlterMirrorRow): AlterMirrorRow => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
-    const { consistency, cut } = record && row.errorCode === null && row.partitions.length > 0 ? find(record) : {}
+    const { consistency, cut } = record && row.errorCode === null ? find(record, row) : {}
     if (!record || !consistency) return row
     const reported = { ...row, consistency, warnings: distinct([...cutWarnings(consistency), ...(row.warnings ?? [])]) }
-    if (!consistency.isConsistent) return reported
+    if (!consistency.isConsistent && !cut) return reported
     const { splitTransactions: _, groupOffsets, ...whole } = reported
     const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
     const exact = { state: 'SYNCED', reason: null, ageMs, repeatedRecords: 0, estimatedRepeats: 0 } as const
     const groups = groupOffsets?.map(each => (setsGroup(record, each.group) ? { ...each, ...exact } : each))
+    // The cut sets the offsets of the set's groups, so a failed final sync concerns only other groups.
+    if (groupOffsets?.every(({ group }) => setsGroup(record, group)))
+      whole.warnings = whole.warnings.filter(({ code }) => code !== 'GROUPS_NOT_SYNCED')
     return { ...whole, ...(groups && { groupOffsets: groups }), ...(cut && endsAtCut(row, cut, record)) }
   }
   return { setsGroup, report }
