@@ -36,6 +36,10 @@ export class Partition extends Replica {
     const { logEndOffset } = options.log
     this.#context = context
     this.#hold = new HoldBack(options.hold, { logEndOffset, highWatermark: this.highWatermark })
+    if (options.hold) {
+      const shown = options.log.tail.segmentsBelow(this.#hold.limit).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+      this.#hold.appended(logEndOffset, options.log.sizeBytes - shown)
+    }
     this.#replicas = new InSyncReplicas({ brokerId, assignment, logEndOffset, context })
     this.#advanceHighWatermark()
   }

@@ -61,7 +61,10 @@ export class KafkaBrokerLog implements KafkaLog {
     )
   }
 
-  /** Rejects below `min.insync.replicas`, because the release would abort what is still open. */
+  /**
+   * Rejects below `min.insync.replicas`, because the release would abort what is still open. Kafka accepts a marker with
+   * the epoch of its records, because the request names no transaction version.
+   */
   async commitTransactions(committed: readonly TransactionId[]): Promise<void> {
     const { client, placed, topic, partition } = this.#options
     const open = this.#producers.filter(each => each.transactionStart !== undefined && isAmong(committed, each))

@@ -91,6 +91,7 @@ export interface PartitionOutline {
   /** Without the batches that have one record and no transaction. */
   readonly batches: readonly BatchOutline[]
   readonly end: number
+  readonly logStartOffset: number
   readonly logEndOffset: number
   readonly visibleEnd: number
   /** The node holds the partition back, also across a restart. */

@@ -12,6 +12,7 @@ import type { EngineParts } from '../tasks/engine-parts.ts'
 import { replicatedEnd } from '../tasks/groups/plan-group.ts'
 import type { LinkSets } from './link-sets.ts'
 import {
+  boundsIn,
   covers,
   cutQueue,
   damageOf,
@@ -132,20 +133,19 @@ export async function openAtCut(
   const { topicId, mirrorTopic, startOffsets } = record
   const taken = startOffsets.findIndex((_, partition) => destination.fence?.isTakenAway(topicId, partition))
   if (taken >= 0) return `${mirrorTopic}-${taken} was reassigned away from the Lockstep nodes`
-  const endsOf = (of: CutRecord | undefined): number[] =>
-    (of && topicInCut(of, record))?.partitions.map(({ end }) => end) ?? []
-  const ends = endsOf(cut)
+  const ends = topicInCut(cut, record)?.partitions ?? []
   const logs = await mapAll([...startOffsets.keys()], async partition => ({
     partition,
     log: await destination.openLog(topicId, partition),
-    end: ends[partition] ?? 0,
+    end: ends[partition]?.end ?? 0,
   }))
   // During a dry run, the cut goes on advancing.
-  const newest = endsOf(desired.cut(cut.linkId, cut.set))
+  const newest = boundsIn(desired.cut(cut.linkId, cut.set) ?? cut)
   const damages = logs.map(({ partition, log, end }) => {
-    const { logEndOffset, visibleEnd = logEndOffset } = log.state()
-    const shown = visibleEnd <= (newest[partition] ?? 0) ? Math.min(visibleEnd, end) : visibleEnd
-    return damageOf(record, { partition, logEndOffset, visibleEnd: shown }, end)
+    const { logStartOffset, logEndOffset, visibleEnd = logEndOffset } = log.state()
+    const { end: newestEnd, neededFrom } = newest(topicId, partition)
+    const shown = visibleEnd <= newestEnd ? Math.min(visibleEnd, end) : visibleEnd
+    return damageOf(record, { partition, logStartOffset, logEndOffset, visibleEnd: shown }, { end, neededFrom })
   })
   return damages.find(Boolean) ?? logs
 }

@@ -127,7 +127,7 @@ export class CutSearch {
   }
 
   /** The next cut, if the mirrors hold a further reading. */
-  find(): CutRecord | undefined {
+  find(previous: CutRecord | undefined): CutRecord | undefined {
     const lagging = this.#readings.findIndex(reading => this.#laggard(reading) >= 0)
     const held = lagging < 0 ? this.#readings.length : lagging
     const next = this.#readings[lagging]
@@ -137,7 +137,7 @@ export class CutSearch {
     this.#readings = this.#readings.slice(held - 2)
     const offsetsOf = ({ ends }: Reading): number[] => ends.map(({ offset }) => offset)
     const found = this.#finder.find({ floor: offsetsOf(floor), horizon: offsetsOf(horizon), limit: offsetsOf(limit) })
-    if (found.kind === 'cut') return this.#recordOf(found.cut, floor)
+    if (found.kind === 'cut') return this.#recordOf(found.cut, floor, previous)
     this.waitingFor =
       found.kind === 'incomplete'
         ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
@@ -180,9 +180,13 @@ export class CutSearch {
     return `${this.#nameOf(log)} ${state}. Let it catch up`
   }
 
-  #recordOf({ logs, commits, offsets }: Cut, { timeMs, starts }: Reading): CutRecord {
+  #recordOf({ logs, commits, offsets }: Cut, { timeMs, starts }: Reading, previous: CutRecord | undefined): CutRecord {
     const empty = recordOf(this.#members, 'cut')
-    const all = logs.map(({ neededFrom, ...ends }, log) => ({ start: Math.min(starts[log] ?? 0, neededFrom), ...ends }))
+    const all = logs.map(({ neededFrom, ...ends }, log) => {
+      const { topic = -1, partition = -1 } = this.partitions[log] ?? {}
+      const permitted = previous?.topics[topic]?.partitions[partition]?.start ?? 0
+      return { start: Math.max(permitted, Math.min(starts[log] ?? 0, neededFrom)), ...ends }
+    })
     const byTopic = Map.groupBy(all, (_, log) => this.partitions[log]?.topic)
     const byGroup = Map.groupBy(offsets, ({ group }) => group)
     return {

@@ -2,6 +2,7 @@
  * The steps that a failover adds for a topic of a consistency set: it exports and drops the records beyond the cut, and
  * sets the groups. The handover between the two writes the markers. Every step can be repeated.
  */
+import { dirname } from 'node:path'
 import { mapAll, mapBounded } from '../../core/bounded-work.ts'
 import { listed } from '../../core/listed.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
@@ -10,7 +11,7 @@ import { countRecords, exportTail } from '../mirror/partition/divergent-tail.ts'
 import type { GroupOffset, TransactionId } from '../ports/index.ts'
 import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
 import type { MirrorId } from '../state/mirror-changes.ts'
-import type { CutEnding, CutRecord } from '../state/records/cut-record.ts'
+import type { CutEnding, CutRecord, CutTopic } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../state/records/record-codec.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -54,7 +55,15 @@ export async function dropBeyondCut(parts: EndingParts, id: MirrorId): Promise<v
   // A second export could replace a file with the rest of a partial truncation.
   if (record.cutEnding?.exportedRecords === undefined) {
     const counts = await mapBounded(beyond, PARALLEL_EXPORTS, opened => exportBeyond(parts, record, cut, opened))
-    await noteEnding(parts, id, cut, { exportedRecords: counts.reduce((sum, count) => sum + count, 0) })
+    const exportedRecords = counts.reduce((sum, count) => sum + count, 0)
+    const path = parts.tailExports?.pathOf({
+      topic: record.mirrorTopic,
+      partition: 0,
+      baseOffset: 0,
+      timeMs: cut.timeMs ?? 0,
+    })
+    const exportDirectory = exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : undefined
+    await noteEnding(parts, id, cut, { exportedRecords, exportDirectory })
   }
   await mapAll(beyond, ({ partition, end }) => parts.admin().handOver.dropHidden(record.topicId, partition, end))
 }
@@ -79,15 +88,7 @@ export async function setGroupsToCut(parts: EndingParts, id: MirrorId): Promise<
   const topic = cut && topicInCut(cut, record)
   // Another topic of the set may have fallen back since this one was truncated.
   if (!cut || !topic) return await dropBeyondCut(parts, id)
-  const damage = record.stopPoints
-    .map(({ partition, stopOffset }) =>
-      damageOf(
-        record,
-        { partition, logEndOffset: stopOffset, visibleEnd: stopOffset },
-        topic.partitions[partition]?.end ?? 0,
-      ),
-    )
-    .find(Boolean)
+  const damage = lateDamage(record, topic)
   if (damage !== undefined) return await fallBack(parts, id, damage)
   const runtime = parts.runtime(id.linkId)
   if (!runtime) throw new Error('the link is not running on this node yet')
@@ -99,6 +100,18 @@ export async function setGroupsToCut(parts: EndingParts, id: MirrorId): Promise<
   })
   const reason = problems.find(Boolean)
   if (reason !== undefined) await noteEnding(parts, id, cut, { reason })
+}
+
+/** The handover can find that the Kafka brokers have lost records. */
+function lateDamage(record: MirrorRecord, { partitions }: CutTopic): string | undefined {
+  const { mirrorTopic, history, stopping, stopPoints } = record
+  if (history.some(({ event, timeMs }) => event === 'lost_replicas' && timeMs >= (stopping?.sinceMs ?? 0)))
+    return `the Kafka brokers have lost records of ${mirrorTopic}`
+  const damages = stopPoints.map(({ partition, stopOffset }) => {
+    const log = { partition, logStartOffset: 0, logEndOffset: stopOffset, visibleEnd: stopOffset }
+    return damageOf(record, log, { end: partitions[partition]?.end ?? 0, neededFrom: 0 })
+  })
+  return damages.find(Boolean)
 }
 
 /** Resolves to the reason if a client of this cluster owns the offsets. */
@@ -153,10 +166,18 @@ async function noteEnding(
   { changes }: EndingParts,
   id: MirrorId,
   { set, timeMs: cutTimeMs }: CutRecord,
-  found: Partial<Pick<CutEnding, 'reason' | 'exportedRecords'>>,
+  found: Partial<CutEnding>,
 ): Promise<void> {
   await changes.update(id, record => ({
     ...record,
-    cutEnding: { set, cutTimeMs, reason: undefined, exportedRecords: undefined, ...record.cutEnding, ...found },
+    cutEnding: {
+      set,
+      cutTimeMs,
+      reason: undefined,
+      exportedRecords: undefined,
+      exportDirectory: undefined,
+      ...record.cutEnding,
+      ...found,
+    },
   }))
 }

@@ -43,6 +43,7 @@ export class LinkSets {
   readonly #parts: EngineParts
   readonly #link: LinkWithSets
   readonly #trackers = new Map<string, SetTracker>()
+  readonly #seenAbandoned = new WeakSet<CutRecord>()
   #term: number | undefined
   #begunMs = 0
   /** As of one version of the state, because the health of every mirror reads them. */
@@ -84,7 +85,7 @@ export class LinkSets {
       const cut = desired.cut(linkId, set.name)
       // A failover needs the cut, or the reason for its absence, as it is now.
       if ((cut && isDecided(cut)) || members.mirrors.some(({ stopping }) => stopping)) return []
-      if (members.mirrors.length === 0) return []
+      if (members.mirrors.length === 0 && !cut) return []
       return await this.tracker(set.name)
         .round(members, link, signal)
         .then(
@@ -181,6 +182,11 @@ export class LinkSets {
   #isObsolete(cut: CutRecord): boolean {
     const mirrors = mirrorsInCut(this.#parts.desired, cut)
     if (isDecided(cut) && mirrors.some(({ record }) => record.stopping)) return false
+    // A request abandons a cut just before it is accepted. The next round leaves it the time for that.
+    if (cut.phase === 'abandoned' && !this.#seenAbandoned.has(cut)) {
+      this.#seenAbandoned.add(cut)
+      return false
+    }
     return mirrors.length === 0 || cut.phase === 'abandoned' || !this.#sets.some(({ name }) => name === cut.set)
   }
 

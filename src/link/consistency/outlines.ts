@@ -70,7 +70,7 @@ export class Outlines {
     const outline = isIntact ? known : await this.#begin(metrics, topicId)
     const state = stateOf()
     if (!state) return undefined
-    const { logEndOffset, visibleEnd } = state
+    const { logStartOffset, logEndOffset, visibleEnd } = state
     const { end, batches } = outline
     Object.assign(outline, { from: end, batches: [], collectedMs: clock.monotonicMs(), logEndOffset })
     return {
@@ -79,6 +79,7 @@ export class Outlines {
       isContinued: isIntact,
       batches,
       end,
+      logStartOffset,
       logEndOffset,
       visibleEnd: visibleEnd ?? logEndOffset,
       isHeld: visibleEnd !== undefined && destination.holdBack?.isDurable(topicId) === true,

@@ -64,15 +64,35 @@ export const isDecided = ({ phase }: CutRecord): boolean => phase === 'ended' ||
 /** Serializes the writes of one set's record. */
 export const cutQueue = (linkId: Uuid, set: string): string => `cut/${linkId}/${set}`
 
-/** Why a failover could not end this partition at `end`. */
+/** What a log must have for a failover at the cut. */
+export interface CutBounds {
+  readonly end: number
+  /** A group has yet to read the records from here on. Infinite if there is none. */
+  readonly neededFrom: number
+}
+
+/** Returns the bounds of a partition. */
+export function boundsIn(cut: CutRecord | undefined): (topicId: Uuid, partition: number) => CutBounds {
+  const all = cut?.topics.map(({ partitions }) => partitions.map(each => ({ ...each, neededFrom: Infinity }))) ?? []
+  for (const { topic, partition, offset } of cut?.groups.flatMap(({ offsets }) => offsets) ?? []) {
+    const bounds = all[topic]?.[partition]
+    if (bounds) bounds.neededFrom = Math.min(bounds.neededFrom, Math.max(offset, bounds.start))
+  }
+  const byTopic = new Map(cut?.topics.map(({ topicId }, index) => [topicId, all[index]]))
+  return (topicId, partition) => byTopic.get(topicId)?.[partition] ?? { end: 0, neededFrom: Infinity }
+}
+
+/** Why a failover could not end this partition at the cut. */
 export function damageOf(
   { mirrorTopic }: MirrorRecord,
-  log: { readonly partition: number; readonly logEndOffset: number; readonly visibleEnd: number },
-  end: number,
+  log: Record<'partition' | 'logStartOffset' | 'logEndOffset' | 'visibleEnd', number>,
+  { end, neededFrom }: CutBounds,
 ): string | undefined {
   const name = `${mirrorTopic}-${log.partition}`
   if (log.logEndOffset < end)
     return `the cut is torn: ${name} ends at offset ${log.logEndOffset} instead of ${end}, because a node has lost records or its leadership`
   if (log.visibleEnd > end) return `${name} has shown offsets up to ${log.visibleEnd}, beyond the cut at ${end}`
+  if (log.logStartOffset > neededFrom)
+    return `${name} has deleted offsets ${neededFrom} to ${log.logStartOffset - 1}, which a group has yet to read. Raise the mirror's own retention`
   return undefined
 }

@@ -15,7 +15,7 @@ import { cutKey } from '../state/records/state-key.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { CutSearch } from './cut-search.ts'
 import { SearchInterrupted, SetUnfit } from './search-errors.ts'
-import { covers, cutQueue, damageOf, recordOf, type SetMembers, unmirroredProblem } from './set-members.ts'
+import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers, unmirroredProblem } from './set-members.ts'
 
 export type TrackerParts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'clock' | 'logger'>
 
@@ -35,6 +35,8 @@ const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
 const LISTING_MS = 5000
+/** Longer than a search takes to find its first cut. */
+const FULL_STALL_MS = 3000
 /** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
 const RENEWAL_MS = 300_000
 
@@ -52,7 +54,10 @@ export class SetTracker {
   #unfit: { readonly reason: string; readonly atMs: number; readonly of: CutRecord } | undefined
   #listing: { readonly atMs: number; readonly topics: readonly string[] } | undefined
   /** For how long records have kept arriving since the last cut. */
-  #stall = { ms: 0, atMs: 0, offsets: 0 }
+  #stall = { ms: 0, atMs: 0 }
+  #advancedMs = 0
+  /** The highest log end offset that each partition has reported. */
+  readonly #logEnds = new Map<string, number>()
 
   constructor(parts: TrackerParts) {
     this.#parts = parts
@@ -107,8 +112,9 @@ export class SetTracker {
     // A cut must contain all that was ever visible, so its search begins only once nothing more can become visible.
     if (stored && !all.every(({ isHeld }) => isHeld))
       throw new SearchInterrupted('a node has not begun to hold the mirrors back. If this lasts, check its log')
+    assertWholeHistory(members, all)
     search.add(all)
-    const found = halted === undefined ? search.find() : undefined
+    const found = halted === undefined ? search.find(stored) : undefined
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
@@ -159,12 +165,12 @@ export class SetTracker {
   #compare(search: CutSearch, cut: CutRecord | undefined, outlines: readonly (PartitionOutline | undefined)[]): void {
     const atMs = this.#parts.clock.monotonicMs()
     const silent = search.partitions.find((_, log) => !outlines[log])
-    const topics = new Map(cut?.topics.map(topic => [topic.topicId, topic]))
+    const boundsOf = boundsIn(cut)
     const damage = search.partitions
       .values()
       .map(({ record, partition }, log) => {
         const outline = cut?.phase === 'cut' ? outlines[log] : undefined
-        return outline && damageOf(record, outline, topics.get(record.topicId)?.partitions[partition]?.end ?? 0)
+        return outline && damageOf(record, outline, boundsOf(record.topicId, partition))
       })
       .find(Boolean)
     const unknown = silent && `no node that responds leads ${silent.record.mirrorTopic}-${silent.partition}`
@@ -173,15 +179,23 @@ export class SetTracker {
 
   /** Throws SetUnfit. A source that is down adds no records, so its last cut stays for as long as it takes. */
   #assertMayHold(outlines: readonly (PartitionOutline | undefined)[], holdMsMax: number): void {
-    if (outlines.some(outline => outline?.isFull))
+    const atMs = this.#parts.clock.monotonicMs()
+    // The limit is the node's, and another set may have taken it.
+    const isStalled = atMs - this.#advancedMs >= FULL_STALL_MS
+    if (isStalled && outlines.some(outline => outline?.isFull && outline.visibleEnd < outline.logEndOffset))
       throw new SetUnfit(
         `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}`,
       )
-    const atMs = this.#parts.clock.monotonicMs()
-    const offsets = outlines.reduce((sum, outline) => sum + (outline?.logEndOffset ?? 0), 0)
-    if (offsets === this.#stall.offsets) return
+    let hasGrown = false
+    for (const { topicId, partition, logEndOffset } of outlines.filter(outline => outline !== undefined)) {
+      const name = `${topicId}-${partition}`
+      const highest = this.#logEnds.get(name) ?? logEndOffset
+      hasGrown ||= logEndOffset > highest
+      this.#logEnds.set(name, Math.max(highest, logEndOffset))
+    }
+    if (!hasGrown) return
     // The mirrors need time to catch up after an outage, so one pause counts for only a part of the limit.
-    this.#stall = { ms: this.#stall.ms + Math.min(atMs - this.#stall.atMs, holdMsMax / 4), atMs, offsets }
+    this.#stall = { ms: this.#stall.ms + Math.min(atMs - this.#stall.atMs, holdMsMax / 4), atMs }
     if (this.#stall.ms > holdMsMax)
       throw new SetUnfit(`the cut did not advance for ${durationText(holdMsMax)} (${HOLD_KEY}), because ${this.reason}`)
   }
@@ -193,7 +207,8 @@ export class SetTracker {
     if (!isKnown && !(await replaceCut(this.#parts, next, { before, next }))) return
     if (before?.phase === 'holding') this.#parts.logger.info('a consistency set has a cut', { set: next.set })
     this.confirmedMs = timeMs
-    this.#stall = { ...this.#stall, ms: 0, atMs: this.#parts.clock.monotonicMs() }
+    this.#advancedMs = this.#parts.clock.monotonicMs()
+    this.#stall = { ms: 0, atMs: this.#advancedMs }
   }
 
   /** Shows the hidden records. */
@@ -206,10 +221,24 @@ export class SetTracker {
   }
 }
 
+/** A mirror that began above the source's log start offset lacks state, and parts of transactions. */
+function assertWholeHistory({ mirrors }: SetMembers, outlines: readonly PartitionOutline[]): void {
+  const byId = new Map(mirrors.map(record => [record.topicId, record]))
+  for (const { topicId, partition, sourceLeaderEpoch, sourceLogStart } of outlines) {
+    const { mirrorTopic, startOffsets } = byId.get(topicId) ?? {}
+    const start = startOffsets?.[partition] ?? 0
+    if (sourceLeaderEpoch !== null && start > sourceLogStart)
+      throw new SetUnfit(
+        `${mirrorTopic}-${partition} begins at offset ${start}, but its source begins at ${sourceLogStart}. ` +
+          'Create the mirror again with mirror.start.offset.spec=earliest',
+      )
+  }
+}
+
 /** Why the link does not fetch the whole set. The log of a failed mirror may differ from the source's. */
 function haltOf({ mirrors }: SetMembers, configs: LinkConfigs): string | undefined {
   const failed = mirrors.find(({ state }) => state === 'FAILED')
-  if (failed) return `the mirror ${failed.mirrorTopic} has failed`
+  if (failed) return `the mirror ${failed.mirrorTopic} has failed. Resume it, fail over, or remove the set`
   return configs.must('cluster.link.paused') ? 'the link is paused' : undefined
 }
 

@@ -88,7 +88,7 @@ export class OtherNodes {
     return (await Promise.all(responses)).flat()
   }
 
-  /** The nodes that respond, and run a release without consistency sets. */
+  /** The nodes that run a release without consistency sets. Those releases refuse an unknown call with this text. */
   async withoutOutlines(): Promise<number[]> {
     const { nodes } = this.#options
     const probes = nodes?.all().map(node =>

@@ -19,6 +19,7 @@ import { RecoveryHolds } from '../mirror/recovery-holds.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
+import { hasEndedCut } from '../state/cut-holds.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
 import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -359,7 +360,7 @@ export class LinkRuntime {
 
   #shouldFetch(record: MirrorRecord): boolean {
     if (record.stopping !== undefined || record.held || this.#withheld.has(record.mirrorTopic)) return false
-    if (this.#parts.heldTopicIds.has(record.topicId)) return false
+    if (this.#parts.heldTopicIds.has(record.topicId) || hasEndedCut(this.#parts.desired, record)) return false
     if (this.#configs.must('cluster.link.paused')) return false
     // The bootstrap servers belong to a different cluster. Fetching would append its records to the mirror.
     if (this.health.failure === 'cluster-id') return false

@@ -20,6 +20,10 @@ export const topicInCut = (cut: CutRecord, record: MirrorRecord): CutTopic | und
 export const cutOfMirror = (desired: DesiredState, record: MirrorRecord): CutRecord | undefined =>
   desired.cutsOf(record.linkId).find(cut => topicInCut(cut, record))
 
+/** True if a failover of other topics has ended the mirror's set. Whatever the mirror fetched would stay hidden. */
+export const hasEndedCut = (desired: DesiredState, record: MirrorRecord): boolean =>
+  desired.cuts().some(cut => cut.phase === 'ended' && topicInCut(cut, record))
+
 /** The topics of the cut that are still mirrors. */
 export const mirrorsInCut = (desired: DesiredState, cut: CutRecord): { topic: CutTopic; record: MirrorRecord }[] =>
   cut.topics.flatMap(topic =>

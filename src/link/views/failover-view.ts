@@ -3,7 +3,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
 import { coded } from '../../core/warnings.ts'
 import type { AlterMirrorRow, FailoverView, GroupSyncState, MirrorLagView } from '../api/engine-api.ts'
-import { consistencyOf } from '../consistency/cut-report.ts'
+import { finalConsistencyOf } from '../consistency/cut-report.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { wasFailedOver } from '../tasks/recovery/recovery-points.ts'
@@ -14,7 +14,7 @@ const NOT_STORED =
   'An earlier release has run it, or it has completed after its response.'
 
 export function failoverView(
-  parts: Pick<EngineParts, 'desired' | 'tailExports'>,
+  parts: Pick<EngineParts, 'desired'>,
   linkId: Uuid,
   lagsOf: (record: MirrorRecord) => readonly MirrorLagView[],
 ): FailoverView {
@@ -25,7 +25,7 @@ export function failoverView(
   return {
     timeMs: mirrors.length === 0 ? null : mirrors.reduce((max, { stateTimeMs }) => Math.max(max, stateTimeMs), 0),
     rows: mirrors.map(record => {
-      const consistency = consistencyOf(parts, record)
+      const consistency = finalConsistencyOf(parts, record)
       return { ...rowOf(record), ...(consistency && { consistency }), lags: lagsOf(record) }
     }),
   }

@@ -35,7 +35,7 @@ export class HoldBack {
     return typeof this.#hold === 'object' ? this.#hold.stableEnd : Number.POSITIVE_INFINITY
   }
 
-  /** The hidden bytes that this leader has appended. */
+  /** The size of the hidden records. Those from before a restart count by whole segments. */
   get bytes(): number {
     return this.#appends.reduce((sum, { bytes }) => sum + bytes, 0)
   }

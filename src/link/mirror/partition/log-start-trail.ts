@@ -39,13 +39,13 @@ export class LogStartTrail {
 
   /** The log start offset that the mirror may have now. Call it while the source's is higher than the mirror's. */
   allowed(sourceStart: number): number {
-    const ofCut = this.#isReleased ? undefined : this.#cutStart()
+    const ofCut = this.#cutStart()
     this.#sourceStart = ofCut === undefined ? 0 : sourceStart
     return Math.min(this.#allowedByPoint(sourceStart), ofCut ?? sourceStart)
   }
 
   get isHeldByCut(): boolean {
-    return !this.#isReleased && this.#cutStart() !== undefined
+    return this.#cutStart() !== undefined
   }
 
   #allowedByPoint(sourceStart: number): number {
@@ -74,6 +74,7 @@ export class LogStartTrail {
   /** Ends the trailing. Returns the source's log start offset, or 0 if the mirror has followed it. */
   release(): number {
     this.#isReleased = true
-    return this.#seen.at(-1)?.offset ?? this.#sourceStart
+    // The promote can still end in a failover at the cut.
+    return Math.min(this.#seen.at(-1)?.offset ?? this.#sourceStart, this.#cutStart() ?? Number.POSITIVE_INFINITY)
   }
 }

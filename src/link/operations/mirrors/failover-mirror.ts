@@ -67,9 +67,11 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   const result = await context.operations.run(mirrorQueue(id), () =>
     options.phases.run(async phase => {
       const keeps = keepsRetention(context, id, options)
-      const record = await accept(context, id, { keeps, takeOver, recovery: options.recovery })
-      if (options.useLatestOffsets && !record.stopping?.handOver) await decideCut(context, record, AS_REQUESTED)
-      return continueStop(context, { ...id, topicId: record.topicId }, phase)
+      // After a crash, an accepted failover would use the cut unless this is recorded first.
+      const record = options.useLatestOffsets ? assertTransition(context, id, 'failover') : undefined
+      if (record && !record.stopping?.handOver) await decideCut(context, record, AS_REQUESTED)
+      const { topicId } = await accept(context, id, { keeps, takeOver, recovery: options.recovery })
+      return continueStop(context, { ...id, topicId }, phase)
     }),
   )
   return { ...result, warnings: [...notes, ...(result.warnings ?? [])] }

@@ -62,6 +62,8 @@ export interface CutEnding {
   readonly reason: string | undefined
   /** Set once the records beyond the cut are exported. */
   readonly exportedRecords: number | undefined
+  /** On the node that was the link coordinator then. */
+  readonly exportDirectory: string | undefined
 }
 
 export const cutEndingFields = struct({
@@ -69,6 +71,7 @@ export const cutEndingFields = struct({
   cutTimeMs: optionalLong(),
   reason: optionalString(),
   exportedRecords: optionalLong(),
+  exportDirectory: optionalString(),
 })
 
 export const cutVersion = 0

@@ -118,7 +118,7 @@ function waitingFor(
       `since offset ${there.lastStable} (high watermark ${there.highWatermark})`
     )
   if (visibleEnd < logEndOffset)
-    return `the cut of the consistency set has reached offset ${visibleEnd} of ${logEndOffset}`
+    return `the cut of the consistency set has reached offset ${visibleEnd} of ${logEndOffset}. If it stays there, the mirror's health names the cause`
   if (highWatermark < logEndOffset)
     return minIsrProblem(log.state()) ?? `the ISR has replicated up to offset ${highWatermark} of ${logEndOffset}`
   return undefined
