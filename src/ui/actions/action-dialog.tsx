@@ -94,7 +94,7 @@ export function ActionDialog({ link, action, topics, close }: ActionDialogProps)
             {capitalized(mirrorActionOptions[flag].summary)}
           </label>
         ))}
-      {action === 'failover' && dry.value?.some(row => row.recovery_point ?? row.consistency) ? (
+      {action === 'failover' && (hasSets(link) || dry.value?.some(row => row.recovery_point)) ? (
         <RecoveryChoice flags={flags} />
       ) : null}
       <h3>Dry run: nothing has been changed yet</h3>
@@ -125,6 +125,10 @@ function RecoveryChoice({ flags }: { readonly flags: Signal<ReadonlySet<MirrorAc
     </fieldset>
   )
 }
+
+/** Only the latest offsets let a part of a set fail over, and its refused dry run has no recovery point. */
+const hasSets = (link: string): boolean =>
+  links.value?.some(each => each.link_name === link && each.consistency_sets) ?? false
 
 function isResponding(link: string): boolean {
   const found = links.value?.find(each => each.link_name === link)

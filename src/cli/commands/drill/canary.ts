@@ -65,7 +65,7 @@ export class Canary {
     }
     try {
       progress('Failing the clone over')
-      return await this.#failOver(mirror.source_topic_name, { groups, copyMs: performance.now() - startMs, signal })
+      return await this.#failOver(link, mirror, { groups, copyMs: performance.now() - startMs, signal })
     } catch (error) {
       return {
         summary: 'The failover of the clone did not complete',
@@ -122,7 +122,8 @@ export class Canary {
   }
 
   async #failOver(
-    topic: string,
+    link: LinkData,
+    { source_topic_name: topic, mirror_topic_name: original }: MirrorData,
     { groups, copyMs, signal }: { readonly groups: string[]; readonly copyMs: number; readonly signal: AbortSignal },
   ): Promise<Outcome> {
     const { admin, timeoutMs } = this.#request
@@ -138,15 +139,21 @@ export class Canary {
     this.times = { topic, copy_ms: Math.round(copyMs), failover_ms: Math.round(failoverMs) }
     const present = (await canaryNames(admin, 'group')).filter(group => this.owns('group', group))
     const missing = groups.filter(group => !present.includes(`${name}.${group}`))
+    const isInSet = link.consistency_sets?.some(({ topics }) => topics.includes(original))
     return {
       summary: `A clone of ${topic} failed over in ${durationText(failoverMs)}, with ${counted(present.length, 'group')}`,
       findings: [
-        ...rowFindings(row).map(finding => ({ ...finding, topics: [] })),
+        ...rowFindings(row)
+          .filter(({ code }) => !(isInSet && code === 'SPLIT_TRANSACTIONS'))
+          .map(finding => ({ ...finding, topics: [] })),
         ...(missing.length > 0
           ? [found('FAILED', `These groups have no offsets in the clone: ${listed(missing)}.`)]
           : []),
       ],
-      notTested: ['The canary had one topic, and no ACLs, schemas or group configs. More topics can take longer.'],
+      notTested: [
+        'The canary had one topic, and no ACLs, schemas or group configs. More topics can take longer.',
+        ...(isInSet ? ['The canary had no consistency set, so it did not end at a cut.'] : []),
+      ],
     }
   }
 }

@@ -78,7 +78,6 @@ const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
   INCOMPLETE: 'WARNING',
 } satisfies Partial<Record<GroupSyncState, FindingStatus>>
 
-/** `judgeSets` reports it once for each set. */
 const NO_CUT = 'NO_CONSISTENT_CUT' satisfies HealthCode
 
 const isOptional = (subject: string): boolean => optionalSubjects.some(each => each === subject)
@@ -114,7 +113,7 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
   const healthy = mirrors.filter(({ health }) => health === 'HEALTHY').length
   return {
     summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${counted(nodes.length, 'node')}`,
-    findings: [...ofMirrors, ...ofLink, ...ofNodes].filter(({ code }) => code !== NO_CUT),
+    findings: [...ofMirrors, ...ofLink, ...ofNodes],
   }
 }
 
