@@ -46,11 +46,12 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
     const subject = `The set "${set}" ${verdict}`
     const sentences = [
       fallback
-        ? `${subject}: ${fallback.reason}. Transactions can be split, and inputs can be processed twice.`
+        ? `${subject}: ${fallback.reason}.`
         : `${subject}, which ${isDry ? 'is' : 'was'} ${durationText(Math.max(0, atMs - cutMs))} old.`,
       !fallback && !isDry && 'Start its application with empty local state.',
       records > 0 &&
         `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${listed([...places])}`,
+      records > 0 && fallback && '(check whether the topics have kept them before you write them back).',
     ]
     return { set, isConsistent: !fallback, brief: `${subject}.`, full: sentences.filter(Boolean).join(' ') }
   })
