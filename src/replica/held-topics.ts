@@ -16,7 +16,7 @@ export interface HeldTopicsFile {
 
 interface HeldTopicsOptions {
   readonly file: HeldTopicsFile | undefined
-  readonly partitions: () => Iterable<Partition>
+  readonly partitions: () => Iterable<Pick<Partition, 'topicId' | 'index' | 'hiddenBytes' | 'holdBack'>>
   /** `lockstep.log.local.max.bytes` */
   readonly bytesMax: number | undefined
   readonly logger: Logger

@@ -18,6 +18,8 @@ export class EngineFixture {
   readonly registries = new FakeRegistries()
   process = new CrashingProcess()
   engine: Engine
+  /** Whether the engines that start from now on can export records. */
+  canExport = false
 
   /** By default the destination cannot truncate, so that a test shows whether its subject needs that. */
   constructor({ canTruncate = false }: { readonly canTruncate?: boolean } = {}) {
@@ -57,6 +59,7 @@ export class EngineFixture {
       statusLog: this.cluster.statusLog(this.process),
       destination: this.cluster.destination(this.process),
       sources: this.source,
+      ...(this.canExport && { tailExports: this.cluster.holds.tailExports(this.process) }),
       openSchemaSync: this.registries.opener(this.process),
       clock: this.clock,
       random: seededRandom(7),

@@ -29,6 +29,7 @@ import {
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeFence } from './fake-fence.ts'
 import { FakeGroupConfigs, type FakeGroups, readableGroups, writeOffsets } from './fake-groups.ts'
+import { FakeHolds, type Leads } from './fake-holds.ts'
 import { FakeMirrorLog, FakePartition, ledByKafka } from './fake-mirror-log.ts'
 
 interface FakeTopic extends DestinationTopic {
@@ -41,6 +42,7 @@ export class FakeCluster {
   readonly clusterId: string
   readonly topics = new Map<Uuid, FakeTopic>()
   readonly fence = new FakeFence(this.topics)
+  readonly holds = new FakeHolds(this.topics)
   /** Principals of which ACLs are neither created nor deleted, and of whom it was tried. */
   readonly refusedAcls = new Set<string>()
   /** Names of topics that a policy forbids. */
@@ -119,7 +121,11 @@ export class FakeCluster {
   growTopic(topicId: Uuid, count: number): void {
     const topic = this.topics.get(topicId)
     if (!topic) throw new Error(`topic ${topicId} does not exist`)
-    while (topic.logs.length < count) topic.logs.push(this.#newPartition())
+    while (topic.logs.length < count) {
+      const log = this.#newPartition()
+      log.lead(this.holds.of(topicId, topic.logs.length))
+      topic.logs.push(log)
+    }
     topic.partitions = topic.logs.length
     this.#changed()
   }
@@ -168,7 +174,7 @@ export class FakeCluster {
     this.fence.forget()
   }
 
-  destination(process: CrashingProcess): DestinationAdapter {
+  destination(process: CrashingProcess, leads: Leads = () => true): DestinationAdapter {
     const cluster = this
     const fence = this.fence.of(process)
     const open = (topicId: Uuid, partition: number) => this.#openLog(process, topicId, partition)
@@ -218,7 +224,8 @@ export class FakeCluster {
         this.#listeners.add(listener)
         return () => this.#listeners.delete(listener)
       },
-      leads: () => true,
+      leads,
+      holdBack: this.holds.isSupported ? this.holds.start(process, leads) : undefined,
       isStandalone: false,
       refreshTopics: async () => {},
       refreshTopicConfigs: async topicId => this.onConfigRefresh?.(topicId),

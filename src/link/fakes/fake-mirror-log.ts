@@ -14,6 +14,7 @@ import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
 import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
 import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
+import { type Hold, HoldBack } from '../../replica/leading/hold-back.ts'
 import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState, OpenTransaction } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 
@@ -50,6 +51,16 @@ export class FakePartition {
   isUnreachable = false
   /** The result of every append while it is set. */
   refusal: Exclude<AppendResult, { kind: 'appended' }> | undefined
+  hold = new HoldBack(undefined, { logEndOffset: 0, highWatermark: 0 })
+
+  get visibleEnd(): number {
+    return Math.min(this.logEndOffset, Math.max(this.hold.limit, this.logStartOffset))
+  }
+
+  /** A node opens it as the leader. */
+  lead(hold: Hold | undefined): void {
+    this.hold = new HoldBack(hold, { logEndOffset: this.logEndOffset, highWatermark: this.visibleEnd })
+  }
 
   /** The machine lost what was not flushed. */
   loseUnflushed(): void {
@@ -65,6 +76,7 @@ export class FakePartition {
       this.batches.push({ header: readBatchHeader(stamped, 0), bytes: stamped })
       this.logEndOffset = header.lastOffset + 1
       this.isEmpty = false
+      this.hold.appended(this.logEndOffset, stamped.length)
     }
   }
 
@@ -111,10 +123,11 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     const { cleanedOffset, batches } = this.#partition
     const known = { replicasEnd: logEndOffset, lastEpoch: batches.at(-1)?.header.leaderEpoch }
     const state = { logStartOffset, logEndOffset, highWatermark: logEndOffset, leaderEpoch, isEmpty, cleanedOffset }
-    const { lostRange, missingRange } = this.#partition
+    const { lostRange, missingRange, hold, visibleEnd } = this.#partition
     return {
       ...state,
       ...known,
+      ...(hold.isActive && { visibleEnd, highWatermark: visibleEnd, replicasEnd: visibleEnd }),
       ...(missingRange && { missingRange, loss: 'only broker 3 may have the records' }),
       ...(lostRange && lostRange.from < logEndOffset && { lostRange, loss: 'records are lost' }),
     }
@@ -195,6 +208,7 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
       partition.logEndOffset = offset
       partition.flushedOffset = Math.min(partition.flushedOffset, offset)
       partition.cleanedOffset = Math.min(partition.cleanedOffset, offset)
+      partition.hold.truncated(offset)
       return this.state()
     })
   }

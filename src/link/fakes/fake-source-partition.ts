@@ -20,6 +20,8 @@ export class FakeSourcePartition {
   follower: FakeSourcePartition | undefined
   /** Set: the answer to every question about the end of an epoch. */
   epochEnd: EpochEnd | undefined
+  /** The most batches that one fetch of a mirror returns. */
+  batchesMax = Number.POSITIVE_INFINITY
 
   append(...batches: Buffer[]): void {
     for (const batch of batches) {
@@ -40,7 +42,8 @@ export class FakeSourcePartition {
     return { records, abortedBatches: abortedBatchesOf(records, abortedTransactions) }
   }
 
-  from(offset: number): Buffer {
-    return Buffer.concat(this.batches.filter(batch => readBatchHeader(batch, 0).lastOffset >= offset))
+  from(offset: number, batchesMax = Number.POSITIVE_INFINITY): Buffer {
+    const first = this.batches.findLastIndex(batch => readBatchHeader(batch, 0).lastOffset < offset) + 1
+    return Buffer.concat(this.batches.slice(first, first + batchesMax))
   }
 }

@@ -385,7 +385,7 @@ export class FakeSource implements SourceClusterFactory {
     const bounds = { highWatermark, lastStableOffset: highWatermark, logStartOffset, leaderEpoch }
     const receivedMs = this.#clock.monotonicMs()
     // A copy, since a mirror log may stamp it.
-    const records = Buffer.from((source.follower ?? source).from(offset))
+    const records = Buffer.from((source.follower ?? source).from(offset, source.batchesMax))
     const origin = { replica: source.follower ? 2 : 1, isFromLeader: !source.follower }
     const committed = this.opened.at(-1)?.isolation === 'read_committed' && {
       ...source.committedFrom(offset),

@@ -119,6 +119,7 @@ export class TwoNodes {
       destination: this.#destination(node),
       nodes: this.#otherNodes(node),
       sources: this.source,
+      tailExports: this.cluster.holds.tailExports(new CrashingProcess()),
       openSchemaSync: this.registries.opener(new CrashingProcess()),
       clock: this.clock,
       random: seededRandom(node),
@@ -127,8 +128,8 @@ export class TwoNodes {
   }
 
   #destination(node: NodeId): DestinationAdapter {
-    const destination = this.cluster.destination(new CrashingProcess())
     const leads = (_topicId: string, partition: number) => this.#leader(partition) === node
+    const destination = this.cluster.destination(new CrashingProcess(), leads)
     destination.handOver.deposeOtherNodes = async topicId => {
       if (!this.canElect) return
       for (const partition of this.cluster.topics.get(topicId)?.logs.keys() ?? []) this.leaders[partition] = node
@@ -151,7 +152,7 @@ export class TwoNodes {
       assertReachable(request.partitions)
       return await prepare(request)
     }
-    return Object.assign(destination, { leads })
+    return destination
   }
 
   #otherNodes(node: NodeId): ClusterNodes {
@@ -192,6 +193,7 @@ export class TwoNodes {
         await Promise.resolve()
         if (!isCoordinator()) throw new NotLinkCoordinator(`node ${node} is not the link coordinator`)
         this.#batches.push(records)
+        this.cluster.stateRecords.push(...records)
         for (const one of NODES) this.#deliver(one)
       },
       leadership: {

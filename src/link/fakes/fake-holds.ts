@@ -1,0 +1,76 @@
+/** The real hold-back of a node over the partitions of a fake cluster, and the exports of the records that it drops. */
+import { silentLogger } from '../../core/logger.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import { HeldTopics } from '../../replica/held-topics.ts'
+import type { Hold } from '../../replica/leading/hold-back.ts'
+import type { ExportedTail, TailExports } from '../ports/index.ts'
+import type { CrashingProcess } from './crashing-process.ts'
+import type { FakePartition } from './fake-mirror-log.ts'
+
+export type Leads = (topicId: Uuid, partition: number) => boolean
+
+type Topics = ReadonlyMap<Uuid, { readonly logs: readonly FakePartition[] }>
+
+export class FakeHolds {
+  /** False for a destination in client mode. */
+  isSupported = true
+  /** `lockstep.log.local.max.bytes` of the nodes that start from now on. */
+  bytesMax: number | undefined
+  /** By path. */
+  readonly exports = new Map<string, ExportedTail & { readonly batches: Buffer }>()
+  readonly #topics: Topics
+  #storedTopicIds: readonly string[] = []
+  #nodes: { readonly process: CrashingProcess; readonly leads: Leads; readonly held: HeldTopics }[] = []
+
+  constructor(topics: Topics) {
+    this.#topics = topics
+  }
+
+  /** A node starts, and opens the partitions that it leads. */
+  start(process: CrashingProcess, leads: Leads): HeldTopics {
+    const led = () => (process.killed ? [] : this.#partitions().filter(({ topicId, index }) => leads(topicId, index)))
+    const save = (topicIds: readonly string[]) =>
+      process.effect('store held topics', () => {
+        this.#storedTopicIds = topicIds
+      })
+    const held = new HeldTopics({
+      file: { topicIds: this.#storedTopicIds, save },
+      partitions: led,
+      bytesMax: this.bytesMax,
+      logger: silentLogger,
+    })
+    for (const { topicId, index, log } of led()) log.lead(held.of(topicId, index))
+    this.#nodes = [...this.#nodes.filter(node => !node.process.killed), { process, leads, held }]
+    return held
+  }
+
+  /** The hold with which a new partition is opened. */
+  of(topicId: Uuid, partition: number): Hold | undefined {
+    return this.#nodes.findLast(({ leads }) => leads(topicId, partition))?.held.of(topicId, partition)
+  }
+
+  tailExports(process: CrashingProcess): TailExports {
+    const pathOf = ({ topic, partition, baseOffset, timeMs }: ExportedTail) =>
+      `exports/${timeMs}/${topic}/${partition}-${baseOffset}`
+    return {
+      pathOf,
+      create: async tail => {
+        const parts: Buffer[] = []
+        const store = () => void this.exports.set(pathOf(tail), { ...tail, batches: Buffer.concat(parts) })
+        return { append: async batches => void parts.push(batches), close: () => process.effect('export', store) }
+      },
+    }
+  }
+
+  #partitions() {
+    return [...this.#topics].flatMap(([topicId, { logs }]) =>
+      logs.map((log, index) => ({
+        topicId,
+        index,
+        log,
+        hiddenBytes: log.hold.bytes,
+        holdBack: (hold: Hold | undefined) => log.hold.change(hold, log.logEndOffset),
+      })),
+    )
+  }
+}

@@ -1,0 +1,100 @@
+/** A job at the source that turns `orders` into `invoices` in transactions, and a link with a consistency set for it. */
+import type { MirrorActionOptions } from '../../core/mirror-actions.ts'
+import type { AlterMirrorRow, ConsistencySetView } from '../api/engine-api.ts'
+import { SETS_KEY } from '../config/consistency-configs.ts'
+import type { CutRecord } from '../state/records/cut-record.ts'
+import { decodeStateRecord } from '../state/records/record-codec.ts'
+import { CUT_KEY_PREFIX } from '../state/records/state-key.ts'
+import { EngineFixture, linkRequest, mirrorRequest } from './engine-fixture.ts'
+import type { FakeCluster } from './fake-cluster.ts'
+import { here, syncing } from './groups-fixture.ts'
+import { offsetsPlace, SourceWriter } from './source-writer.ts'
+
+export const ORDERS = { topic: 'orders', partition: 0 }
+export const INVOICES = { topic: 'invoices', partition: 0 }
+
+/** The properties of a link with the set `shop`. */
+export const withSet = (
+  topics: readonly string[] = ['orders', 'invoices'],
+  groups: readonly string[] = ['billing'],
+) => ({
+  ...syncing,
+  [SETS_KEY]: JSON.stringify({ sets: [{ name: 'shop', topics, groups }] }),
+})
+
+/** The record of the set, as the state topic has it. */
+export function storedCut({ stateRecords }: FakeCluster): CutRecord | undefined {
+  const last = stateRecords.findLast(({ key }) => key.includes(`${CUT_KEY_PREFIX}shop`))
+  const change = last && decodeStateRecord(last)
+  return change?.kind === 'cut' ? change.record : undefined
+}
+
+export class SetFixture extends EngineFixture {
+  override canExport = true
+  readonly writer = new SourceWriter(this.source)
+  #epoch = 0
+  #prefix = ''
+
+  /** Each topic has one partition. The job has processed 10 orders, and the link has had the time to find a cut. */
+  static async start(configs: Record<string, string> = {}, fixture = new SetFixture()): Promise<SetFixture> {
+    await fixture.start()
+    fixture.#prefix = configs['cluster.link.prefix'] ?? ''
+    const request = linkRequest('west', { ...withSet(), ...configs })
+    await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+    for (const topic of ['orders', 'invoices']) await fixture.mirror(topic)
+    fixture.work(10)
+    await fixture.pass(12)
+    return fixture
+  }
+
+  /** Creates the source topic if it is missing. */
+  async mirror(topic: string): Promise<void> {
+    if (!this.source.topics.has(topic)) this.source.addTopic(topic, 1)
+    await this.engine.createMirror('west', { ...mirrorRequest(topic), mirrorTopicName: this.#prefix + topic })
+  }
+
+  /** New orders arrive, and one transaction processes them. Without `isEnded`, only its group has its marker. */
+  work(count: number, isEnded = true): void {
+    const { writer } = this
+    const producer = { id: 7, epoch: this.#epoch++ }
+    const marker = { id: 7, epoch: this.#epoch }
+    writer.write(ORDERS, count)
+    writer.write(INVOICES, count, producer)
+    const commit = { ...ORDERS, group: 'billing', offset: writer.log(ORDERS).highWatermark }
+    writer.write(offsetsPlace('billing'), [commit], producer)
+    writer.mark(offsetsPlace('billing'), 'commit', marker)
+    if (isEnded) writer.mark(INVOICES, 'commit', marker)
+  }
+
+  async pass(seconds: number): Promise<void> {
+    for (let passed = 0; passed < seconds; passed++) {
+      await this.source.deliver()
+      await this.clock.advance(1000)
+    }
+  }
+
+  get set(): ConsistencySetView {
+    const [view] = this.engine.describeLink('west').consistencySets ?? []
+    if (!view) throw new Error('the link has no set')
+    return view
+  }
+
+  /** For `orders` and `invoices`. */
+  ends(kind: 'visibleEnd' | 'logEndOffset' | 'logStartOffset'): (number | undefined)[] {
+    return ['orders', 'invoices'].map(topic => this.cluster.topicNamed(this.#prefix + topic)?.logs[0]?.[kind])
+  }
+
+  offsetOf(group = 'billing'): number | undefined {
+    return here(this, group)[`${this.#prefix}orders/0`]
+  }
+
+  /** Loses the source first. */
+  failOver(
+    options: MirrorActionOptions & { readonly validateOnly?: boolean } = {},
+    topics: readonly string[] = ['orders', 'invoices'],
+  ): Promise<readonly AlterMirrorRow[]> {
+    this.source.failure = { failure: 'tcp', message: 'no connection' }
+    const selection = { names: topics.map(topic => this.#prefix + topic) }
+    return this.engine.alterMirrors('west', 'failover', { selection, validateOnly: false, ...options })
+  }
+}

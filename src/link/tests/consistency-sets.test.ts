@@ -1,0 +1,260 @@
+/** Which consistency sets a link accepts, and what it reports of their cuts. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
+import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
+import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
+import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
+import { OFFSETS_TOPIC, offsetsPlace } from '../fakes/source-writer.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
+
+const options = { validateOnly: false, validateLink: false }
+const sets = (...list: object[]) => ({ [SETS_KEY]: JSON.stringify({ sets: list }) })
+
+const alter = (fixture: SetFixture, configs: Record<string, string>) =>
+  fixture.engine.alterLinkConfigs(
+    'west',
+    Object.entries(configs).map(([name, value]) => ({ name, value, operation: 'SET' as const })),
+    options,
+  )
+
+const codesOf = (fixture: SetFixture) =>
+  fixture.engine.describeMirror('west', 'orders').health.reasons.map(({ code }) => code)
+
+function assertNoCut(fixture: SetFixture, reason: RegExp): void {
+  deepEqual([fixture.set.state, fixture.set.cutTimeMs], ['NO_CUT', null])
+  match(fixture.set.reason ?? '', reason)
+  ok(codesOf(fixture).includes('NO_CONSISTENT_CUT'))
+  deepEqual(fixture.ends('visibleEnd'), fixture.ends('logEndOffset'))
+}
+
+/** The job keeps working for this long. */
+async function run(fixture: SetFixture, seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    fixture.work(1)
+    await fixture.pass(1)
+  }
+}
+
+test('a link refuses sets that are malformed, that overlap, or that another property makes unsafe', async () => {
+  const fixture = new EngineFixture()
+  await fixture.start()
+  const a = { name: 'a', topics: ['shop-*'], groups: ['billing'] }
+  const refusals: [Record<string, string>, RegExp][] = [
+    [{ [SETS_KEY]: '{"sets":' }, /JSON/],
+    [{ [SETS_KEY]: '[]' }, /list named "sets"/],
+    [sets({ name: 'a', topics: [] }), /no topics in set "a"/],
+    [sets({ name: 'a', topics: ['*-log'] }), /Only its last character may be \*/],
+    [sets({ ...a, groups: ['bill*'] }), /List each group by its whole name/],
+    [sets(a, { name: 'a', topics: ['other'] }), /two sets named "a"/],
+    [sets(a, { name: 'b', topics: ['shop-orders'] }), /"shop-orders" in both "a" and "b"/],
+    [sets(a, { name: 'b', topics: ['sh*'] }), /"shop-\*" in both "a" and "b"/],
+    [sets(a, { name: 'b', topics: ['other'], groups: ['billing'] }), /"billing" in both/],
+    [{ ...sets(a), 'mirror.produce.forwarding.enable': 'true' }, /would drop forwarded records/],
+    [{ ...sets(a), 'mirror.unclean.truncation.policy': 'truncate' }, /take back a part of a cut/],
+    [{ ...withSet(), 'mirror.progress.topics': 'orders' }, /has the progress topic orders/],
+  ]
+  for (const [configs, reason] of refusals)
+    await rejects(fixture.engine.createLink(linkRequest('west', configs), options), reason)
+
+  fixture.cluster.holds.isSupported = false
+  await fixture.start()
+  await rejects(fixture.engine.createLink(linkRequest('west', withSet()), options), /Use joined or standalone mode/)
+  await fixture.engine.stop()
+})
+
+test('a link refuses a set while a node runs a release without sets', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  nodes.engines[2].nodeService.outlines = () => Promise.reject(new Error('node 2 does not support the call outlines'))
+  await rejects(nodes.engines[1].createLink(linkRequest('west', withSet()), options), /without consistency sets: 2/)
+  await nodes.stop()
+})
+
+test('the mirrors show a transaction only when all of them have it, also after a restart', async () => {
+  const fixture = await SetFixture.start()
+  const { state, reason, topics, groups } = fixture.set
+  deepEqual([state, reason, topics, groups], ['CONSISTENT', null, ['invoices', 'orders'], ['billing']])
+  fixture.source.stalled.add('orders')
+  fixture.work(5)
+  await fixture.pass(5)
+  deepEqual(
+    [fixture.ends('visibleEnd'), fixture.ends('logEndOffset')],
+    [
+      [10, 11],
+      [10, 17],
+    ],
+  )
+
+  for (const topic of fixture.cluster.topics.values())
+    for (const log of topic.logs) log.flushedOffset = log.logEndOffset
+  await fixture.start()
+  await fixture.pass(3)
+  deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [10, 11]])
+  fixture.source.stalled.clear()
+  await fixture.pass(5)
+  deepEqual(fixture.ends('visibleEnd'), [15, 17])
+  await fixture.engine.stop()
+})
+
+test('the first cut waits for the first copy, and for a transaction from before the set', async () => {
+  const fixture = await SetFixture.start({ [SETS_KEY]: '' })
+  fixture.source.stalled.add('invoices')
+  fixture.writer.write(INVOICES, 3, { id: 9, epoch: 4 })
+  await alter(fixture, withSet())
+  await fixture.pass(5)
+  assertNoCut(fixture, /invoices-0 is 3 offsets behind the source/)
+  fixture.source.stalled.clear()
+  await fixture.pass(5)
+  assertNoCut(fixture, /producer 9 is open in invoices-0 since offset 11/)
+  fixture.writer.mark(INVOICES, 'abort', { id: 9, epoch: 5 })
+  await fixture.pass(10)
+  equal(fixture.set.state, 'CONSISTENT')
+  await fixture.engine.stop()
+})
+
+for (const topics of [
+  ['orders', 'invoices', 'internal-log'],
+  ['orders', 'in*'],
+])
+  test(`a set of ${topics.join(', ')} has no cut while one of its topics has no mirror`, async () => {
+    const fixture = await SetFixture.start()
+    fixture.source.addTopic('internal-log', 1)
+    await alter(fixture, withSet(topics))
+    await run(fixture, 7)
+    assertNoCut(fixture, /does not mirror these source topics of the set: internal-log\./)
+    await fixture.mirror('internal-log')
+    await run(fixture, 10)
+    deepEqual([fixture.set.state, fixture.set.topics], ['CONSISTENT', ['internal-log', 'invoices', 'orders']])
+    await fixture.engine.stop()
+  })
+
+const unfit: Record<string, readonly [(fixture: SetFixture) => void, RegExp]> = {
+  'a producer with transaction version 1': [
+    ({ writer }) => {
+      writer.write(ORDERS, 1, { id: 9, epoch: 0 })
+      writer.mark(ORDERS, 'commit', { id: 9, epoch: 0 })
+    },
+    /producer 9 writes to orders-0 with transaction version 1/,
+  ],
+  'a commit for a topic outside the set': [
+    ({ writer }) =>
+      writer.write(offsetsPlace('billing'), [{ group: 'billing', topic: 'rates', partition: 0, offset: 1 }]),
+    /"billing" reads the topic rates, which is not a mirror in the set/,
+  ],
+}
+for (const [name, [cause, reason]] of Object.entries(unfit))
+  test(`${name} ends the cut for a minute`, async () => {
+    const fixture = await SetFixture.start()
+    cause(fixture)
+    await fixture.pass(55)
+    assertNoCut(fixture, reason)
+    await fixture.pass(20)
+    equal(fixture.set.state, 'CONSISTENT')
+    await fixture.engine.stop()
+  })
+
+test('a set has no cut if its group is not synced, or if the link may not read the commits', async () => {
+  const fixture = await SetFixture.start()
+  const { warnings } = await alter(fixture, { 'consumer.offset.sync.enable': 'false' })
+  match(textsOf(warnings).join(), /"shop" will have no cut/)
+  await fixture.pass(2)
+  assertNoCut(fixture, /does not sync the group "billing"/)
+  fixture.source.unreadable.add(OFFSETS_TOPIC)
+  await alter(fixture, withSet())
+  await fixture.pass(5)
+  assertNoCut(fixture, /Grant the link's principal READ/)
+  await fixture.engine.stop()
+})
+
+test('a cut that does not advance is reported after 30 seconds, and given up at the limit', async () => {
+  const fixture = await SetFixture.start({ [HOLD_KEY]: '40000' })
+  fixture.source.stalled.add('orders')
+  await run(fixture, 25)
+  deepEqual([fixture.set.state, fixture.set.reason], ['CONSISTENT', null])
+  await run(fixture, 10)
+  match(fixture.set.reason ?? '', /because orders-0 is 35 offsets behind the source/)
+  deepEqual([codesOf(fixture).includes('CUT_STALLED'), fixture.ends('visibleEnd')], [true, [10, 11]])
+  await run(fixture, 10)
+  assertNoCut(fixture, /did not advance for 40 s \(mirror.consistency.hold.max.ms\)/)
+  fixture.source.stalled.clear()
+  await fixture.pass(70)
+  equal(fixture.set.state, 'CONSISTENT')
+  await fixture.engine.stop()
+})
+
+test('an outage of the source does not end the cut', async () => {
+  const fixture = await SetFixture.start({ [HOLD_KEY]: '5000' })
+  fixture.work(5)
+  await fixture.source.deliver()
+  fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+  await fixture.pass(60)
+  deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [10, 11]])
+  fixture.source.failure = undefined
+  await fixture.pass(10)
+  deepEqual([fixture.set.state, fixture.set.reason, fixture.ends('visibleEnd')], ['CONSISTENT', null, [15, 17]])
+  await fixture.engine.stop()
+})
+
+test('hidden records that take half of the disk limit end the cut', async () => {
+  const limited = new SetFixture()
+  limited.cluster.holds.bytesMax = 2000
+  const fixture = await SetFixture.start({}, limited)
+  fixture.source.stalled.add('orders')
+  await run(fixture, 3)
+  equal(fixture.set.state, 'CONSISTENT')
+  await run(fixture, 6)
+  assertNoCut(fixture, /took half of lockstep.log.local.max.bytes/)
+  await fixture.engine.stop()
+})
+
+test('a power loss tears the cut, until the source has supplied the records again', async () => {
+  const fixture = await SetFixture.start()
+  fixture.source.stalled.add('orders')
+  await fixture.start()
+  await fixture.pass(3)
+  assertNoCut(fixture, /the cut is torn: orders-0 ends at offset 0 instead of 10/)
+  fixture.source.stalled.clear()
+  await fixture.pass(3)
+  equal(fixture.set.state, 'CONSISTENT')
+  await fixture.engine.stop()
+})
+
+test('a client that commits for a group of the set on this cluster ends the promise', async () => {
+  const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000' })
+  fixture.cluster.commit('billing', [{ ...ORDERS, offset: 3, metadata: '' }])
+  await fixture.pass(3)
+  assertNoCut(fixture, /cannot set the offsets of the group "billing"/)
+  const [row] = await fixture.failOver()
+  match(row?.consistency?.reason ?? '', /reset it with kafka-consumer-groups: orders-0 to 10/)
+  deepEqual([row?.consistency?.isConsistent, fixture.offsetOf()], [false, 3])
+  await fixture.engine.stop()
+})
+
+test('a mirror deletes only what the source had deleted before the cut', async () => {
+  const fixture = await SetFixture.start({
+    'consumer.offset.sync.enable': 'false',
+    ...sets({ name: 'shop', topics: ['orders', 'invoices'] }),
+  })
+  fixture.source.stalled.add('invoices')
+  fixture.work(5)
+  await fixture.pass(1)
+  fixture.writer.log(ORDERS).logStartOffset = 15
+  await fixture.pass(5)
+  deepEqual(fixture.ends('logStartOffset'), [0, 0])
+  fixture.source.stalled.clear()
+  await fixture.pass(5)
+  deepEqual(fixture.ends('logStartOffset'), [15, 0])
+  await fixture.engine.stop()
+})
+
+test('the removal of a set shows its hidden records, and deletes its cut', async () => {
+  const fixture = await SetFixture.start()
+  fixture.source.stalled.add('orders')
+  await run(fixture, 2)
+  await alter(fixture, { [SETS_KEY]: '' })
+  await fixture.pass(2)
+  deepEqual([fixture.ends('visibleEnd'), storedCut(fixture.cluster)], [[10, 15], undefined])
+  equal(fixture.engine.describeLink('west').consistencySets, undefined)
+  await fixture.engine.stop()
+})

@@ -1,0 +1,200 @@
+/** How a failover, a promote and the deletion of a link end the mirrors of a consistency set. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
+import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { INVOICES, ORDERS, SetFixture, storedCut } from '../fakes/set-fixture.ts'
+import { offsetsPlace } from '../fakes/source-writer.ts'
+import { cutStateRecord, decodeStateRecord } from '../state/records/record-codec.ts'
+
+/**
+ * The cut has 15 orders. In `invoices`, it ends at offset 18, with a committed and an unfinished transaction open. That
+ * mirror has no more, but `orders` has 4 hidden records.
+ */
+async function interrupted(configs: Record<string, string> = {}): Promise<SetFixture> {
+  const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000', ...configs })
+  fixture.work(5, false)
+  fixture.writer.write(INVOICES, 2, { id: 9, epoch: 0 })
+  await fixture.pass(5)
+  fixture.source.stalled.add('invoices')
+  fixture.writer.mark(INVOICES, 'commit', { id: 7, epoch: 2 })
+  fixture.work(4)
+  await fixture.pass(3)
+  return fixture
+}
+
+/** The markers of `invoices` from the cut on, as `producer type`. */
+const markersOf = ({ cluster }: SetFixture): string[] =>
+  (cluster.topicNamed('invoices')?.logs[0]?.batches ?? [])
+    .filter(({ header }) => header.baseOffset >= 18)
+    .map(({ bytes, header }) => `${header.producerId} ${decodeControlRecord(bytes, header)?.type}`)
+
+const verdicts = (rows: readonly AlterMirrorRow[]) => rows.map(({ consistency }) => consistency?.isConsistent)
+const codesOf = (found: Pick<AlterMirrorRow, 'warnings'> | undefined) => found?.warnings?.map(({ code }) => code) ?? []
+const rowOf = (rows: readonly AlterMirrorRow[], topic: string) => rows.find(row => row.mirrorTopicName === topic)
+
+function assertAtCut(fixture: SetFixture): void {
+  deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf()], [[15, 20], 15])
+  deepEqual(markersOf(fixture), ['7 commit', '9 abort'])
+  const exported = [...fixture.cluster.holds.exports.values()].flatMap(({ topic, batches }) =>
+    [...batchesIn(batches)].map(({ baseOffset, lastOffset }) => [topic, baseOffset, lastOffset]),
+  )
+  deepEqual(exported, [['orders', 15, 18]])
+}
+
+test('a failover exports and drops the hidden records, ends the transactions, and stores its report', async () => {
+  const fixture = await interrupted()
+  const { cutTimeMs } = fixture.set
+  const rows = await fixture.failOver()
+  assertAtCut(fixture)
+  const exported = { exportedRecords: 4, exportDirectory: `exports/${cutTimeMs}` }
+  const consistency = { set: 'shop', isConsistent: true, reason: null, cutTimeMs, ...exported }
+  deepEqual(rowOf(rows, 'orders')?.consistency, consistency)
+  ok(codesOf(rowOf(rows, 'orders')).includes('RECORDS_EXPORTED'))
+  deepEqual([rowOf(rows, 'invoices')?.openTransactions, rowOf(rows, 'invoices')?.splitTransactions], [1, undefined])
+
+  await fixture.start()
+  await fixture.pass(2)
+  const stored = fixture.engine.describeFailover('west').rows
+  deepEqual(rowOf(stored, 'orders')?.consistency, consistency)
+  deepEqual([rowOf(stored, 'invoices')?.openTransactions, rowOf(stored, 'invoices')?.splitTransactions], [1, undefined])
+  deepEqual([fixture.set.state, storedCut(fixture.cluster)], ['INACTIVE', undefined])
+  await fixture.engine.stop()
+})
+
+test('a dry run reports the ends of the cut, and changes nothing', async () => {
+  const fixture = await interrupted()
+  const rows = await fixture.failOver({ validateOnly: true })
+  deepEqual(verdicts(rows), [true, true])
+  const ends = ['orders', 'invoices'].map(topic => rowOf(rows, topic))
+  deepEqual(
+    ends.map(row => [row?.partitions[0]?.stopOffset, row?.openTransactions, row?.consistency?.exportedRecords]),
+    [
+      [15, 0, null],
+      [18, 1, null],
+    ],
+  )
+  deepEqual(verdicts(await fixture.failOver({ validateOnly: true, useLatestOffsets: true })), [false, false])
+  deepEqual([fixture.ends('logEndOffset'), storedCut(fixture.cluster)?.phase], [[19, 18], 'cut'])
+  await fixture.engine.stop()
+})
+
+test('a failover of a part of the set is refused, unless it gives up the cut', async () => {
+  const fixture = await interrupted()
+  for (const validateOnly of [true, false]) {
+    const [row] = await fixture.failOver({ validateOnly }, ['orders'])
+    match(row?.errorMessage ?? '', /set "shop", which fails over as a whole. Also name invoices/)
+  }
+  equal(fixture.set.state, 'CONSISTENT')
+  const [row] = await fixture.failOver({ useLatestOffsets: true }, ['orders'])
+  deepEqual([row?.consistency?.isConsistent, codesOf(row).includes('CUT_NOT_USED')], [false, true])
+  // The sync had stopped at the end of what was visible.
+  deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf()], [[19, 18], 15])
+  await fixture.pass(2)
+  match(fixture.set.reason ?? '', /does not mirror these source topics of the set: orders/)
+  deepEqual(verdicts(await fixture.failOver({}, ['invoices'])), [false])
+  await fixture.engine.stop()
+})
+
+test('a failover that cannot export waits, and names the way out', async () => {
+  const fixture = await interrupted()
+  fixture.process.failNext('export', new Error('no space left on device'))
+  const blocked = rowOf(await fixture.failOver(), 'orders')
+  match(blocked?.errorMessage ?? '', /no space left on device.*--use-latest-offsets/)
+  deepEqual(verdicts(await fixture.failOver({ useLatestOffsets: true }, ['orders'])), [false])
+  equal(fixture.ends('visibleEnd')[0], 19)
+  deepEqual(verdicts(fixture.engine.describeFailover('west').rows), [false, false])
+  await fixture.engine.stop()
+})
+
+test('a failover falls back if the cut is torn', async () => {
+  const fixture = await interrupted()
+  await fixture.start()
+  const rows = await fixture.failOver()
+  deepEqual(verdicts(rows), [false, false])
+  match(rows[0]?.consistency?.reason ?? '', /the cut is torn/)
+  await fixture.engine.stop()
+})
+
+test('a set has the names at the source, and sets the prefixed group in the prefixed topics', async () => {
+  const fixture = await interrupted({ 'cluster.link.prefix': 'w.', 'consumer.group.prefix.enable': 'true' })
+  deepEqual([fixture.set.topics, fixture.set.groups], [['w.invoices', 'w.orders'], ['w.billing']])
+  deepEqual(verdicts(await fixture.failOver()), [true, true])
+  deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf('w.billing'), fixture.offsetOf()], [[15, 20], 15, undefined])
+  await fixture.engine.stop()
+})
+
+test('the forced deletion of a link ends its set at the cut', async () => {
+  const fixture = await interrupted()
+  fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+  for (const validateOnly of [true, false]) {
+    const codes = codesOf(await fixture.engine.deleteLink('west', { force: true, validateOnly }))
+    deepEqual(
+      codes.filter(code => code === 'CUT_NOT_USED' || code === 'SPLIT_TRANSACTIONS'),
+      [],
+    )
+  }
+  assertAtCut(fixture)
+  equal(storedCut(fixture.cluster), undefined)
+  await fixture.engine.stop()
+})
+
+test('a promote drops nothing, and moves the group to the end', async () => {
+  const fixture = await interrupted()
+  fixture.writer.mark(INVOICES, 'abort', { id: 9, epoch: 1 })
+  fixture.source.stalled.clear()
+  const request = { selection: { names: ['orders', 'invoices'] }, validateOnly: false }
+  await fixture.engine.alterMirrors('west', 'promote', request)
+  await fixture.pass(15)
+  deepEqual(
+    request.selection.names.map(topic => fixture.engine.describeMirror('west', topic).status),
+    ['STOPPED', 'STOPPED'],
+  )
+  deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf(), fixture.cluster.holds.exports.size], [[19, 25], 19, 0])
+  deepEqual([fixture.set.state, storedCut(fixture.cluster)], ['INACTIVE', undefined])
+  await fixture.engine.stop()
+})
+
+test('a set loses its cut when one of its topics is promoted', async () => {
+  const fixture = await SetFixture.start()
+  await fixture.engine.alterMirrors('west', 'promote', { selection: { names: ['invoices'] }, validateOnly: false })
+  await fixture.pass(10)
+  fixture.writer.write(ORDERS, 2)
+  await fixture.pass(1)
+  deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['NO_CUT', [12, 11]])
+  await fixture.engine.stop()
+})
+
+test('the commits of other groups in the same partition do not affect the cut', async () => {
+  const fixture = await SetFixture.start()
+  const place = offsetsPlace('billing')
+  fixture.writer.write(place, [{ group: 'other', topic: 'rates', partition: 0, offset: 1 }], { id: 9, epoch: 0 })
+  fixture.writer.mark(place, 'commit', { id: 9, epoch: 0 })
+  fixture.work(5)
+  await fixture.pass(5)
+  deepEqual([verdicts(await fixture.failOver()), fixture.offsetOf()], [[true, true], 15])
+  await fixture.engine.stop()
+})
+
+test('the record of a cut has its offsets and commits, and survives a round trip', async () => {
+  const fixture = await interrupted()
+  const cut = storedCut(fixture.cluster)
+  ok(cut)
+  deepEqual(
+    [cut.topics.map(({ partitions }) => partitions), cut.commits, cut.groups],
+    [
+      [[{ start: 0, stableEnd: 11, end: 18, aborts: 1 }], [{ start: 0, stableEnd: 15, end: 15, aborts: 0 }]],
+      [{ producerId: 7n, producerEpoch: 1 }],
+      [{ group: 'billing', offsets: [{ topic: 1, partition: 0, offset: 15, metadata: '' }] }],
+    ],
+  )
+  const record = {
+    ...cut,
+    phase: 'abandoned',
+    reason: 'why',
+    commits: [{ producerId: 2n ** 62n, producerEpoch: 32_766 }],
+  } as const
+  deepEqual(decodeStateRecord(cutStateRecord(record)), { kind: 'cut', record })
+  await fixture.engine.stop()
+})
