@@ -56,11 +56,8 @@ const producer = { producerId: 7n, producerEpoch: 0 }
 const plain = (baseOffset: number): Buffer => data(10, { baseOffset })
 const inTransaction = (baseOffset: number): Buffer =>
   data(10, { baseOffset, ...producer, baseSequence: 0, transactional: true })
-function commit(baseOffset: number): Buffer {
-  const marker = buildEndMarker({ type: 'commit', ...producer, coordinatorEpoch: 0, timestamp: 1n })
-  marker.writeBigInt64BE(BigInt(baseOffset))
-  return marker
-}
+const commit = (offset: number): Buffer =>
+  buildEndMarker({ type: 'commit', ...producer, coordinatorEpoch: 0, timestamp: 1n, offset, leaderEpoch: 0 })
 
 const latest = (partition: Partition, visibility: 'read_uncommitted' | 'log_end') =>
   findOffset(partition, { timestamp: offsetSpec.latest, visibility, currentLeaderEpoch: -1 })
@@ -79,12 +76,8 @@ test('neither a follower nor a consumer reads beyond the hold, or learns where t
 })
 
 test('a waiting fetch sleeps through a hidden append, and wakes when the hold moves', async t => {
-  for (const [options, fetcher] of [
-    [{ isr: [1, 2] }, FOLLOWER],
-    [{}, {}],
-    [{}, COMMITTED],
-  ] as const) {
-    const leader = await openLeader(t, 'isr' in options ? { isr: [...options.isr] } : {})
+  for (const fetcher of [FOLLOWER, {}, COMMITTED]) {
+    const leader = await openLeader(t, fetcher === FOLLOWER ? { isr: [1, 2] } : {})
     await leader.append(plain)
     await leader.read(fetcher)
     const waiting = start(leader.bench, query([target(leader.partition)], { ...fetcher, maxWaitMs: 60_000 }))
