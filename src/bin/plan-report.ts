@@ -9,6 +9,7 @@ import { durationText } from '../core/duration-text.ts'
 import { remedyCommands } from '../core/findings.ts'
 import { grantOptions } from '../core/grant-options.ts'
 import { listed } from '../core/listed.ts'
+import { proposeSets } from '../plan/consistency-sets.ts'
 import { NEW_SUFFIX } from '../plan/files/earlier-files.ts'
 import { grantCommands, ineffectiveGrants, SIDES, takesKafkaAcls } from '../plan/files/grant-script.ts'
 import type { WrittenFiles } from '../plan/files/plan-directory.ts'
@@ -75,6 +76,7 @@ export function planData(plan: Plan): object {
     },
     checks: checksOf(plan),
     failback: plan.failback ? { mode: 'client', nodes: plan.failback.swapped.nodes.length } : null,
+    proposed_consistency_sets: proposeSets(plan).sets,
     findings: findings.map(({ hint = null, ...finding }) => ({ ...finding, hint })),
     missing_permissions: SIDES.flatMap(side => grantCommands(plan, side).map(command => ({ cluster: side, command }))),
   }

@@ -14,6 +14,8 @@ const STREAMS = /-(changelog|repartition|subscription-(registration|response)(-\
 const MIRROR_MAKER = /^mm2-.*\.internal$|\.checkpoints\.internal$|(^|\.)heartbeats$/
 const CONNECT_STORE = /(offsets?|configs?|status(es)?)$/i
 
+export const isStreamsTopic = (name: string): boolean => STREAMS.test(name)
+
 export function applicationsOf({ selected, groups = [] }: Pick<SourceScan, 'selected' | 'groups'>): Applications {
   const names = selected.map(({ name }) => name)
   const workers = groups.flatMap(({ groupId, protocolType }) => (protocolType === 'connect' ? groupId : []))
@@ -24,7 +26,7 @@ export function applicationsOf({ selected, groups = [] }: Pick<SourceScan, 'sele
       name => /connect(?!ion)/i.test(name) || CONNECT_OFFSETS.test(name) || workers.some(group => name.includes(group)),
     )
   return {
-    streams: names.filter(name => STREAMS.test(name)),
+    streams: names.filter(isStreamsTopic),
     connect,
     connectOffsets: connect.filter(name => /offsets?$/i.test(name)),
     mirrorMaker: names.filter(name => MIRROR_MAKER.test(name)),

@@ -6,6 +6,7 @@ import { listed } from '../core/listed.ts'
 import { copiedTopicConfigs } from '../link/config/topic-rules.ts'
 import { withoutWriteBlocks } from '../link/ports/write-block-acls.ts'
 import { accessFindings } from './access-findings.ts'
+import { proposeSets } from './consistency-sets.ts'
 import { ineffectiveGrants, SIDES, sidesToGrant } from './files/grant-script.ts'
 import type { CheckedPlan } from './plan.ts'
 import { hasHadNodes } from './scan/cluster-scan.ts'
@@ -38,6 +39,7 @@ export function planFindings(plan: Facts): Finding[] {
     ...ofTopics(plan),
     ...ofDestination(plan),
     ...ofApplications(plan),
+    ...proposeSets(plan).findings,
     ...ofAccess(plan),
     ...accessFindings(plan),
   ].sort(worstFirst)

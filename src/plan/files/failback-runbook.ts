@@ -10,6 +10,7 @@ import {
   grantStep,
   restartText,
   type Step,
+  setsText,
   startStep,
   type Writing,
   writingOf,
@@ -59,10 +60,11 @@ export function failbackRunbook(plan: Plan, failback: Failback, uninstall: Unins
   )
 }
 
-const linkStep = ({ here, there }: Sides, main: string): Step => ({
+const linkStep = ({ plan, here, there }: Sides, main: string): Step => ({
   title: 'Create both halves of the link',
   parts: [
     'The first command warns that the other half is missing. The half at the source mirrors nothing until you restore or reverse a topic.',
+    setsText(plan, here.file(HALF_FILES.destination)),
     block(there.lockstep(`apply -f ${here.file(HALF_FILES.destination)}`)),
     block(here.lockstep(`apply -f ${here.file(HALF_FILES.source)}`)),
     `**Continue with ${main}**, after its step "Create the link". Return here when the source is back after a failover.`,

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkRemoval, type RemovalEvidence } from '../../core/evidence.ts'
+import { proposeSets, withProposedSets } from '../consistency-sets.ts'
 import { FAILBACK_DIRECTORY } from '../failback.ts'
 import type { CheckedPlan, Plan, PlanDraft } from '../plan.ts'
 import { CHECKSUM_FILE, type EarlierFiles, earlierFiles, PlanDirectoryError } from './earlier-files.ts'
@@ -26,7 +27,13 @@ export interface WrittenFiles {
 /** Rejects with PlanDirectoryError if a file that no plan wrote is in the way. */
 export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<WrittenFiles> {
   const linksFile = (of: PlanDraft, half?: Side): string =>
-    formatYaml({ links: [linkEntry(of, of.source.access.security, half)] }, 'For lockstep apply (docs/automation.md).')
+    withProposedSets(
+      formatYaml(
+        { links: [linkEntry(of, of.source.access.security, half)] },
+        'For lockstep apply (docs/automation.md).',
+      ),
+      proposeSets(of).sets,
+    )
   const helm = helmValues(plan)
   const first = await writeDirectory(plan, earlierScript => {
     const uninstall = uninstallScript(plan, earlierScript)

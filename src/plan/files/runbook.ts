@@ -5,6 +5,7 @@ import { remedyCommands } from '../../core/findings.ts'
 import { listed } from '../../core/listed.ts'
 import { shellWord } from '../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
+import { proposeSets } from '../consistency-sets.ts'
 import type { CheckedPlan, Plan } from '../plan.ts'
 import { hasTopicWildcard } from '../scan/cluster-scan.ts'
 import {
@@ -154,6 +155,7 @@ function linkStep({ plan, lockstep, file }: Writing<Plan>): Step {
   const parts = [
     plan.failback &&
       `**Decide now how you will return after a failover.** This link is one-way, so the way back is a full copy. To avoid that with a node at the source, follow ${failbackPage(plan)} instead of this step.`,
+    setsText(plan, file('links.yaml')),
     block(lockstep(`apply -f ${file('links.yaml')}`)),
     `The link copies the topics, and syncs their ${synced}. Follow it at ${node && restUrlOf(plan, node)}/, as the user in \`users\`.` +
       (plan.choice.mode === 'client'
@@ -162,6 +164,10 @@ function linkStep({ plan, lockstep, file }: Writing<Plan>): Step {
   ]
   return { title: 'Create the link', parts }
 }
+
+export const setsText = (plan: Plan, linksFile: string): string | false =>
+  proposeSets(plan).sets.length > 0 &&
+  `To let Kafka Streams fail over exactly once, uncomment \`mirror.consistency.sets\` in \`${linksFile}\`. **First check that each set has every output topic of its applications,** because the link cannot detect a missing one (docs/exactly-once.md).`
 
 const failbackPage = ({ failback }: Plan): string =>
   `\`${join(failback?.swapped.request.directory ?? '', 'RUNBOOK.md')}\``
@@ -244,7 +250,10 @@ function recoverySteps({ plan, lockstep, file }: Writing<Plan>): Step[] {
     'A failover cannot be undone. If clients can still write to the source, stop them first. If the source will return in time, wait: mirroring resumes by itself. `--dry-run` shows the cost first.',
     block(lockstep(`${failover} --wait`)),
     `${restartText(destinationOf(plan))} Groups resume at the recovery point, and repeat later records.` +
-      (plan.applications.streams.length > 0 ? ' Start Kafka Streams with an empty `state.dir`.' : ''),
+      (plan.applications.streams.length > 0 ? ' Start Kafka Streams with an empty `state.dir`.' : '') +
+      (proposeSets(plan).sets.length > 0
+        ? ' The groups of a consistency set repeat nothing if the result calls the set consistent.'
+        : ''),
     'Keep clients away from the old source.' +
       (plan.choice.mode === 'joined' ? ' If no node can run, see docs/kill-switch.md.' : ''),
   ]

@@ -170,7 +170,7 @@ async function describeBroker({ cluster }: ClusterAccess, brokerId: number): Pro
   )
 }
 
-async function featureLevel({ pool }: KafkaClient, feature: string): Promise<number | undefined> {
+export async function featureLevel({ pool }: KafkaClient, feature: string): Promise<number | undefined> {
   const request = { clientSoftwareName: 'lockstep', clientSoftwareVersion: 'unknown' }
   const { response } = await pool.sendToAny(to => to.send(ApiVersionsApi, request, { version: 3 }))
   return response.finalizedFeatures.find(({ name }) => name === feature)?.maxVersionLevel

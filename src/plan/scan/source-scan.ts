@@ -24,6 +24,7 @@ import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { kafkaSource } from '../../source/source-cluster.ts'
 import type { PlanRequest } from '../plan-request.ts'
 import { type ClusterScan, orUnknown, scanCluster } from './cluster-scan.ts'
+import { type StreamsScan, scanStreams } from './streams-scan.ts'
 import { inventoryOf, type TopicInventory, total } from './topic-inventory.ts'
 
 export interface SourceScan extends ClusterScan {
@@ -48,6 +49,8 @@ export interface SourceScan extends ClusterScan {
   readonly hidesTransactionalIds: boolean
   /** Of the topics that may have the most offset gaps. */
   readonly samples: readonly SourceSample[]
+  /** Undefined for a migration, or if the source shows no Kafka Streams application. */
+  readonly streams: StreamsScan | undefined
 }
 
 const SAMPLED_TOPICS = 20
@@ -103,6 +106,9 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       ? undefined
       : listing.groups.filter(({ groupId }) => isSelected(groupFilters, groupId))
     const readingGroups = groups && (await orUnknown(groupsReading(source, groups, measured)))
+    const known = new Map(transactional.map(({ name }, index) => [name, writers[index]]))
+    const streams =
+      request.purpose === 'migration' ? undefined : await scanStreams(source, scan, { groups: listing.groups, known })
     progress('Sampling offset gaps')
     const samples = await sampleLogs(source, measured)
     const selected = measured.map(topic => withSample(topic, samples.get(topic.name)))
@@ -121,6 +127,7 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       transactionalIds: [...new Set(writers.flatMap(found => found?.transactionalIds ?? []))],
       hidesTransactionalIds: writers.some(found => !found || found.unnamed > 0 || found.error !== undefined),
       samples: selected.filter(mayHaveGaps).flatMap(({ name }) => samples.get(name) ?? []),
+      streams,
     }
   } finally {
     await source.close()
