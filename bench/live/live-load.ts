@@ -25,12 +25,17 @@ export interface LiveLoad {
   close(): Promise<void>
 }
 
-export async function openLiveLoad(): Promise<LiveLoad> {
+export interface JavaLoad {
+  readonly pid: number
+  /** Sends one line, and resolves to the response. */
+  call(...words: readonly (string | number)[]): Promise<string>
+  close(): Promise<void>
+}
+
+export async function startJavaLoad(sourceFile: string, args: readonly string[] = []): Promise<JavaLoad> {
   const classPath = join(await kafkaJars(MIRROR_MAKER_VERSION), '*')
   const jvm = ['-Xms512m', '-Xmx512m', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
-  const child = spawn('java', [...jvm, '-cp', classPath, join(import.meta.dirname, 'LiveLoad.java')], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
+  const child = spawn('java', [...jvm, '-cp', classPath, sourceFile, ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const call = async (...words: readonly (string | number)[]): Promise<string> => {
     child.stdin.write(`${words.join(' ')}\n`)
@@ -38,8 +43,13 @@ export async function openLiveLoad(): Promise<LiveLoad> {
     ok(!line.done, 'the load has ended')
     return line.value
   }
+  return { pid: child.pid ?? 0, call, close: async () => void child.kill('SIGKILL') }
+}
+
+export async function openLiveLoad(): Promise<LiveLoad> {
+  const { pid, call, close } = await startJavaLoad(join(import.meta.dirname, 'LiveLoad.java'))
   return {
-    pid: child.pid ?? 0,
+    pid,
     start: ({ prefix, topics, partitions }, { source, destination, codec }) =>
       call('start', source, destination, prefix, topics, partitions, codec),
     setRate: rate => call('rate', rate),
@@ -48,6 +58,6 @@ export async function openLiveLoad(): Promise<LiveLoad> {
       return { sent, received, p50Ms, p99Ms }
     },
     stop: () => call('stop'),
-    close: async () => void child.kill('SIGKILL'),
+    close,
   }
 }

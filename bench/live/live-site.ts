@@ -115,7 +115,11 @@ export class LiveSite {
   }
 
   /** Creates a link that mirrors the topics with these prefixes, or adds the prefixes to that link. */
-  async link(node: LockstepNode, name: string, of: { prefixes: readonly string[]; isDistant: boolean }): Promise<void> {
+  async link(
+    node: LockstepNode,
+    name: string,
+    of: { prefixes: readonly string[]; isDistant: boolean; configs?: Record<string, string> },
+  ): Promise<void> {
     const topicFilters = of.prefixes.map(prefix => ({
       name: `${prefix}-`,
       patternType: 'PREFIXED',
@@ -125,6 +129,7 @@ export class LiveSite {
       'bootstrap.servers': this.sourceAddress(of.isDistant),
       'auto.create.mirror.topics.enable': 'true',
       'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters }),
+      ...of.configs,
     }).map(([name, value]) => ({ name, value }))
     await eventually(async () => {
       const { data } = (await node.rest.call('GET', '/links')) as { data: { link_name: string }[] }
