@@ -98,6 +98,8 @@ export interface PartitionOutline {
   readonly isHeld: boolean
   /** See `HoldBack.isFull`. */
   readonly isFull: boolean
+  /** The log ends below the cut, and the source has compacted or deleted records since. */
+  readonly cannotRefillCut: boolean
   /** Both as of the last fetch response. */
   readonly sourceLeaderEpoch: number | null
   readonly sourceLogStart: number

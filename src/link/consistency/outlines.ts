@@ -84,6 +84,7 @@ export class Outlines {
       visibleEnd: visibleEnd ?? logEndOffset,
       isHeld: visibleEnd !== undefined && destination.holdBack?.isDurable(topicId) === true,
       isFull,
+      cannotRefillCut: metrics.cannotRefillCut,
       sourceLeaderEpoch: metrics.sourceLeaderEpoch ?? null,
       sourceLogStart: metrics.sourceLogStart,
     }

@@ -104,6 +104,8 @@ export class SetTracker {
     if (search.hasBegun && halted === undefined) await this.#read(search, members, link, signal)
     const outlines = await link.collect(search.requests)
     this.#compare(search, stored, outlines)
+    if (this.check?.damage !== undefined && outlines.some(outline => outline?.cannotRefillCut))
+      return await this.#release(members, `${this.check.damage}. The source has compacted or deleted them since`)
     if (stored) this.#assertMayHold(outlines, link.configs.must(HOLD_KEY))
     const error = this.#readError
     if (error instanceof SetUnfit || error instanceof SearchInterrupted) throw error

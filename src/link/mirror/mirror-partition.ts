@@ -18,6 +18,7 @@ import {
   SourceError,
   type TransientFetchError,
 } from '../ports/index.ts'
+import type { HeldRange } from '../state/cut-holds.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
@@ -74,6 +75,7 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly metrics: PartitionMetrics
   readonly transactionalIds: TransactionalIds
   readonly trail: LogStartTrail
+  readonly inCut?: () => HeldRange | undefined
   readonly gate: ProgressGate
   readonly owner: PartitionOwner
   readonly settings: () => MirrorSettings
@@ -197,6 +199,7 @@ export class MirrorPartition implements FetchSink {
     const { transactionalIds } = this.#options
     metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs(), transactionalIds })
     try {
+      this.#assertKeepsCut(verified.hasGaps ? verified.nextOffset : 0)
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       // An append can fill an offset gap for minutes, and the lag must show meanwhile.
       metrics.lag.seen(batches)
@@ -334,6 +337,17 @@ export class MirrorPartition implements FetchSink {
     )
   }
 
+  /**
+   * A log that has lost a part of its cut must not fetch that part again with offset gaps, because it would then look
+   * intact. It waits until the link coordinator has given up the cut. The gaps lie below `gapsEnd`.
+   */
+  #assertKeepsCut(gapsEnd: number): void {
+    const { log, metrics, inCut } = this.#options
+    const cut = gapsEnd > 0 ? inCut?.() : undefined
+    metrics.cannotRefillCut = cut !== undefined && log.state().logEndOffset < cut.end && gapsEnd > cut.start
+    if (metrics.cannotRefillCut) throw new Error('the source no longer has all records of the torn cut')
+  }
+
   /** True if the records below an offset gap must stay for a cut or a recovery point. Stale keys outlive it only in a cut. */
   #keepsRecordsBelow(earliest: number): boolean {
     const { log, trail, compaction } = this.#options
@@ -361,6 +375,7 @@ export class MirrorPartition implements FetchSink {
     metrics.lag.seen({ highWatermark: latest, sentMs: nowMs, receivedMs: nowMs })
     if (earliest === latest && !this.#isLastingEmpty(earliest)) return { retryAfterMs: 1000 }
     try {
+      this.#assertKeepsCut(earliest)
       const skipped = await skipDeleted(this.#repairParts, {
         earliest,
         followLogStart: settings().followLogStart && !this.#keepsRecordsBelow(earliest),

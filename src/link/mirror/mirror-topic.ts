@@ -9,7 +9,7 @@ import type { Random } from '../../core/random.ts'
 import type { Suspensions } from '../../core/suspensions.ts'
 import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
-import { heldLogStart } from '../state/cut-holds.ts'
+import { heldRange } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
@@ -215,7 +215,7 @@ export class MirrorTopic {
     const { isolation, tracksLeaderEpochs, truncate } = destination.appender
     const ledger = new EpochLedger(key, { desired, journal, recordsLed: tracksLeaderEpochs })
     const owner = this.#owner(signal)
-    const cutStart = () => heldLogStart(desired, this.id, partition)
+    const inCut = () => heldRange(desired, this.id, partition)
     return new MirrorPartition({
       sourceTopicId,
       log,
@@ -227,7 +227,12 @@ export class MirrorTopic {
       ledger,
       metrics,
       transactionalIds: this.#options.transactionalIds,
-      trail: new LogStartTrail(() => holds.neededRecords(record, partition), clock, cutStart),
+      trail: new LogStartTrail(
+        () => holds.neededRecords(record, partition),
+        clock,
+        () => inCut()?.start,
+      ),
+      inCut,
       gate: new ProgressGate(() => holds.progressLimit(record, partition)),
       owner,
       settings,

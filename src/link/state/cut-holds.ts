@@ -3,7 +3,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { TopicHold } from '../../core/visible-end.ts'
 import type { DesiredState } from './desired-state.ts'
 import type { MirrorId } from './mirror-changes.ts'
-import type { CutRecord, CutTopic } from './records/cut-record.ts'
+import type { CutPartition, CutRecord, CutTopic } from './records/cut-record.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import { holdsMirrorLog } from './records/mirror-topic-state.ts'
 
@@ -42,10 +42,12 @@ export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
   return holds
 }
 
-/** The highest log start offset that the cut permits. Undefined if the mirror is not held back. */
-export function heldLogStart(desired: DesiredState, id: MirrorId, partition: number): number | undefined {
+export type HeldRange = Pick<CutPartition, 'start' | 'end'>
+
+/** The offsets that the cut needs in one partition. Undefined if the mirror is not held back. */
+export function heldRange(desired: DesiredState, id: MirrorId, partition: number): HeldRange | undefined {
   const record = desired.cuts().next().done ? undefined : desired.mirror(id.linkId, id.mirrorTopic)
   const cut = record && cutOfMirror(desired, record)
   if (!record || !cut || cut.phase === 'abandoned') return undefined
-  return topicInCut(cut, record)?.partitions[partition]?.start ?? 0
+  return topicInCut(cut, record)?.partitions[partition] ?? { start: 0, end: 0 }
 }

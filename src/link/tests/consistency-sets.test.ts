@@ -220,6 +220,29 @@ test('a power loss tears the cut, until the source has supplied the records agai
   await fixture.engine.stop()
 })
 
+for (const loss of ['compacted', 'deleted'])
+  test(`a torn cut is given up if the source has ${loss} its records`, async () => {
+    const fixture = await SetFixture.start()
+    const flush = (topic: string) => {
+      for (const log of fixture.cluster.topicNamed(topic)?.logs ?? []) log.flushedOffset = log.logEndOffset
+    }
+    flush('invoices')
+    fixture.work(5)
+    await fixture.pass(5)
+    flush('orders')
+    fixture.work(3)
+    if (loss === 'compacted') fixture.writer.log(INVOICES).batches.splice(2, 1)
+    else fixture.writer.log(INVOICES).logStartOffset = 17
+    fixture.source.stalled.add('orders')
+    await fixture.start()
+    await fixture.pass(8)
+    deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['NO_CUT', [15, 21]])
+    fixture.source.stalled.clear()
+    await fixture.pass(10)
+    deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [18, 21]])
+    await fixture.engine.stop()
+  })
+
 test('a client that commits for a group of the set on this cluster ends the promise', async () => {
   const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000' })
   fixture.cluster.commit('billing', [{ ...ORDERS, offset: 3, metadata: '' }])

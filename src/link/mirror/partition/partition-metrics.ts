@@ -89,6 +89,7 @@ export class PartitionMetrics {
   trailsLogStart = false
   sourceLeaderEpoch: number | undefined
   sourceLogStart = 0
+  cannotRefillCut = false
   /** Receives the appended batches while the link coordinator looks for a consistent cut. */
   onAppended: ((batches: Buffer) => void) | undefined
   transientErrorsSeen = 0
