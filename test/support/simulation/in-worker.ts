@@ -7,6 +7,7 @@ import type { Simulator } from './simulator.ts'
 const simulators: Readonly<Record<string, () => Promise<Simulator>>> = {
   simulate: async () => (await import('./simulate.ts')).engineSimulator,
   'simulate:client': async () => (await import('./client/simulate-client.ts')).clientSimulator,
+  'simulate:cuts': async () => (await import('./cuts/simulate-cuts.ts')).cutsSimulator,
   'simulate:failback': async () => (await import('./client/failback/simulate-failback.ts')).failbackSimulator,
   'simulate:peers': async () => (await import('./peers/simulate-peers.ts')).peersSimulator,
   'simulate:tails': async () => (await import('./tails/simulate-tails.ts')).tailsSimulator,
