@@ -183,6 +183,33 @@ test('a cut that does not advance is reported after 30 seconds, and given up at 
   await fixture.engine.stop()
 })
 
+test('the first cut waits until the hold survives a restart', async () => {
+  const fixture = await SetFixture.start({ [SETS_KEY]: '' })
+  fixture.process.failNext('store held topics', new Error('the disk has failed'))
+  await alter(fixture, withSet())
+  await fixture.pass(10)
+  assertNoCut(fixture, /a node has not begun to hold the mirrors back/)
+  fixture.process.failNext('store held topics', undefined)
+  await fixture.pass(8)
+  equal(fixture.set.state, 'CONSISTENT')
+  await fixture.engine.stop()
+})
+
+test('after an offset gap, the cut waits for the open transactions, whose markers may have been in it', async () => {
+  const fixture = await SetFixture.start()
+  fixture.writer.write(ORDERS, 1, { id: 9, epoch: 0 })
+  await fixture.pass(5)
+  deepEqual(fixture.ends('visibleEnd'), [11, 11])
+  fixture.work(5)
+  fixture.writer.log(INVOICES).batches.splice(2, 1)
+  await fixture.pass(10)
+  deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [11, 11]])
+  fixture.writer.mark(ORDERS, 'commit', { id: 9, epoch: 1 })
+  await fixture.pass(5)
+  deepEqual(fixture.ends('visibleEnd'), [17, 17])
+  await fixture.engine.stop()
+})
+
 test('an outage of the source does not end the cut', async () => {
   const fixture = await SetFixture.start({ [HOLD_KEY]: '5000' })
   fixture.work(5)

@@ -1,10 +1,13 @@
 /** Consistency sets: every cut of the finder and of the engine must look like a crash of the source. */
+import { deepEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { cutsSimulator } from '../../support/simulation/cuts/simulate-cuts.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
 testHistories('applications that restart at a cut count every input exactly once', 'simulate:cuts', {
-  count: 15,
-  // Seed 6 tears a cut that the source has compacted, and seed 27 aborts the last transaction of a producer id.
-  kept: [6, 27],
+  count: 12,
+  // Seed 5 has no set, seed 6 tears a cut that the source has compacted, and seed 27 has new producer ids.
+  kept: [1, 5, 6, 27],
   exercises: [
     'cuts that commit an open transaction',
     'results of kind blocked',
@@ -17,4 +20,8 @@ testHistories('applications that restart at a cut count every input exactly once
     'cuts after an old producer or a power loss',
     'wrong failovers without a set',
   ],
+})
+
+test('a seed gives the same history every time', async () => {
+  deepEqual(await cutsSimulator.run(4), await cutsSimulator.run(4))
 })
