@@ -1,0 +1,111 @@
+/** When a consistency set gives up its cut, and when it must keep it. */
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { HOLD_KEY } from '../config/consistency-configs.ts'
+import { linkRequest } from '../fakes/engine-fixture.ts'
+import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
+import { Outlines } from './outlines.ts'
+
+const alter = (fixture, configs) =>
+  fixture.engine.alterLinkConfigs(
+    'west',
+    Object.entries(configs).map(([name, value]) => ({ name, operation: 'SET', value })),
+    { validateOnly: false },
+  )
+
+const act = (fixture, action, names) =>
+  fixture.engine.alterMirrors('west', action, { selection: { names }, validateOnly: false })
+
+describe('a consistency set whose mirrors lack records', () => {
+  it('has no cut if a mirror begins above the log start offset of its source', async () => {
+    const fixture = new SetFixture()
+    await fixture.start()
+    const request = linkRequest('west', { ...withSet(), 'mirror.start.offset.spec': 'latest' })
+    await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+    await fixture.mirror('orders')
+    fixture.source.addTopic('invoices', 1)
+    fixture.work(10)
+    await fixture.mirror('invoices')
+    fixture.work(10)
+    await fixture.pass(12)
+    assert.equal(fixture.set.state, 'NO_CUT')
+    assert.match(fixture.set.reason, /^invoices-0 begins at offset 11, but its source begins at 0\./)
+    const rows = await fixture.failOver()
+    assert.deepEqual(
+      rows.map(({ consistency }) => consistency.isConsistent),
+      [false, false],
+    )
+  })
+
+  it('has no cut while its own retention has deleted what a group has yet to read', async () => {
+    const fixture = await SetFixture.start()
+    fixture.writer.write(ORDERS, 5)
+    fixture.writer.write(ORDERS, 5)
+    await fixture.pass(6)
+    assert.equal(fixture.set.state, 'CONSISTENT')
+    fixture.cluster.topicNamed('orders').logs[0].logStartOffset = 15
+    await fixture.pass(2)
+    assert.equal(fixture.set.state, 'NO_CUT')
+    assert.match(fixture.set.reason, /^orders-0 has deleted offsets 10 to 14, which a group has yet to read/)
+    const [preview] = await fixture.failOver({ validateOnly: true })
+    assert.equal(preview.consistency.reason, fixture.set.reason)
+
+    fixture.source.failure = undefined
+    fixture.work(1)
+    await fixture.pass(40)
+    assert.equal(fixture.set.state, 'CONSISTENT')
+  })
+
+  it('keeps the records that the cut needs during a promote', async () => {
+    const fixture = await SetFixture.start()
+    await act(fixture, 'pause', ['invoices'])
+    fixture.work(10)
+    await fixture.pass(3)
+    fixture.writer.log(ORDERS).logStartOffset = 20
+    await fixture.pass(3)
+    await act(fixture, 'promote', ['orders'])
+    await fixture.pass(20)
+    assert.equal(fixture.engine.describeMirror('west', 'orders').status, 'PENDING_STOPPED')
+    assert.ok(fixture.ends('logStartOffset')[0] <= 10)
+  })
+})
+
+describe('the hold of a consistency set', () => {
+  it('ends when the set no longer selects any mirror', async () => {
+    const fixture = await SetFixture.start()
+    await alter(fixture, withSet(['refunds']))
+    fixture.work(5)
+    await fixture.pass(5)
+    assert.deepEqual(fixture.ends('visibleEnd'), [15, 17])
+  })
+
+  it('outlasts its time limit while a node comes and goes, and no record arrives', async t => {
+    const fixture = await SetFixture.start({ [HOLD_KEY]: '10000' })
+    fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+    for (let round = 0; round < 10; round++) {
+      const silence = t.mock.method(Outlines.prototype, 'collect', async () => [])
+      await fixture.pass(3)
+      assert.equal(fixture.set.state, 'UNKNOWN')
+      silence.mock.restore()
+      await fixture.pass(3)
+      assert.equal(fixture.set.state, 'CONSISTENT')
+    }
+  })
+
+  it('ends at the disk limit only if the cut has stalled', async () => {
+    const small = new SetFixture()
+    small.cluster.holds.bytesMax = 2
+    const fixture = await SetFixture.start({}, small)
+    for (let round = 0; round < 10; round++) {
+      fixture.work(1)
+      await fixture.pass(1)
+      assert.equal(fixture.set.state, 'CONSISTENT')
+    }
+    await act(fixture, 'pause', ['orders'])
+    fixture.work(1)
+    await fixture.pass(6)
+    assert.equal(fixture.set.state, 'NO_CUT')
+    assert.match(fixture.set.reason, /took half of lockstep\.log\.local\.max\.bytes.*orders is paused/)
+    assert.equal(fixture.ends('visibleEnd')[1], fixture.writer.log(INVOICES).highWatermark)
+  })
+})
