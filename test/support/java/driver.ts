@@ -39,6 +39,14 @@ interface Reply {
   readonly stack?: string
 }
 
+interface DriverOptions {
+  readonly version: KafkaVersion
+  /** Its -Xmx. Default: 1024. */
+  readonly heapMb?: number
+  /** A folder with the sources of further commands, which may use Kafka Streams. */
+  readonly commands?: string
+}
+
 /** One resident Java process with the jars of one Kafka version. Commands may be in flight side by side. */
 export class JavaDriver {
   readonly version: KafkaVersion
@@ -58,10 +66,10 @@ export class JavaDriver {
     child.once('close', () => this.#failAll())
   }
 
-  /** Compiles the commands if their sources changed, and starts the process. `heapMb` is its -Xmx (default 1024). */
-  static async start({ version, heapMb = 1024 }: { version: KafkaVersion; heapMb?: number }): Promise<JavaDriver> {
+  /** Compiles the commands if their sources changed, and starts the process. */
+  static async start({ version, heapMb = 1024, commands }: DriverOptions): Promise<JavaDriver> {
     const jars = await kafkaJars(version)
-    const classes = await driverClasses(version)
+    const classes = await (commands === undefined ? driverClasses(version) : classesWith(version, commands))
     // The charset must not depend on the locale of whoever runs the tests.
     const properties = ['-Dfile.encoding=UTF-8', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
     const quick = [...quickJvm, ...(await classArchive(version)), ...properties]
@@ -142,6 +150,12 @@ export async function driverClasses(version: KafkaVersion): Promise<string> {
   const folders = isAtLeast(version, '4.3.0') ? ['.', 'kafka-4'] : ['.']
   const sources = (await Promise.all(folders.map(folder => javaFiles(join(sourceFolder, folder))))).flat().sort()
   return compiled(version, sources, join(jars, '*'))
+}
+
+/** Class path of the driver, of the commands in `folder` and of Kafka Streams. */
+async function classesWith(version: KafkaVersion, folder: string): Promise<string> {
+  const used = `${await driverClasses(version)}:${join(await kafkaStreamsJars(version), '*')}`
+  return `${used}:${await compiled(version, await javaFiles(folder), `${join(await kafkaJars(version), '*')}:${used}`)}`
 }
 
 /** Class path of the Kafka Streams applications in `streams/`. */

@@ -1,4 +1,4 @@
-/** A proxy before a broker that withholds the records of chosen partitions from Fetch responses, and nothing else. */
+/** A proxy before a broker that withholds the records of chosen partitions from Fetch responses, or drops a client. */
 import { once } from 'node:events'
 import { createConnection, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -11,32 +11,44 @@ const WITHHELD_MS = 50
 export interface LaggingLine {
   /** `TOPIC_ID-PARTITION` */
   readonly withheld: Set<string>
+  /** The client ids for which the broker is lost. */
+  readonly dropped: Set<string>
   readonly close: () => Promise<void>
 }
 
-export async function startLaggingLine(port: number, brokerPort: number): Promise<LaggingLine> {
+/** Resolves to the frame that the client gets in place of the response. */
+export type Amend = (request: Buffer, response: Buffer) => Promise<Buffer>
+
+export async function startLaggingLine(port: number, brokerPort: number, amend?: Amend): Promise<LaggingLine> {
   const withheld = new Set<string>()
+  const dropped = new Set<string>()
   const sockets = new Set<Socket>()
   const server = createServer({ noDelay: true }, client => {
     const broker = createConnection({ host: '127.0.0.1', port: brokerPort, noDelay: true })
-    const fetchVersions = new Map<number, number>()
+    const inFlight = new Map<number, Buffer>()
+    let clientId = ''
     const end = () => {
       for (const socket of [client, broker]) sockets.delete(socket.destroy())
     }
     for (const socket of [client, broker]) sockets.add(socket.on('error', end).on('close', end))
     const requests = async () => {
       for await (const frame of framesOf(client)) {
-        if (frame.readInt16BE(4) === FetchApi.key) fetchVersions.set(frame.readInt32BE(8), frame.readInt16BE(6))
+        clientId = frame.toString('utf8', 14, 14 + frame.readInt16BE(12))
+        if (dropped.has(clientId)) return end()
+        inFlight.set(frame.readInt32BE(8), frame)
         broker.write(frame)
       }
     }
     const responses = async () => {
       for await (const frame of framesOf(broker)) {
-        const version = fetchVersions.get(frame.readInt32BE(4))
-        fetchVersions.delete(frame.readInt32BE(4))
-        const changed = version === undefined ? undefined : withoutRecords(frame, version, withheld)
+        const request = inFlight.get(frame.readInt32BE(4))
+        inFlight.delete(frame.readInt32BE(4))
+        const isFetch = request?.readInt16BE(4) === FetchApi.key
+        const changed = isFetch ? withoutRecords(frame, request.readInt16BE(6), withheld) : undefined
         if (changed) await delay(WITHHELD_MS)
-        client.write(changed ?? frame)
+        const response = changed ?? (request && (await amend?.(request, frame))) ?? frame
+        if (dropped.has(clientId)) return end()
+        client.write(response)
       }
     }
     Promise.all([requests(), responses()]).catch(end)
@@ -46,10 +58,10 @@ export async function startLaggingLine(port: number, brokerPort: number): Promis
     for (const socket of sockets) socket.destroy()
     await once(server.close(), 'close')
   }
-  return { withheld, close }
+  return { withheld, dropped, close }
 }
 
-async function* framesOf(socket: Socket): AsyncGenerator<Buffer> {
+export async function* framesOf(socket: Socket): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0)
   for await (const chunk of socket) {
     rest = Buffer.concat([rest, chunk])

@@ -1,0 +1,103 @@
+/**
+ * Java transfers and Kafka Streams applications lose their source at random moments, and fail over in consistency sets.
+ * Java consumers then check the books and the counts. LOCKSTEP_ROUNDS is the number of failovers.
+ */
+import { deepEqual, ok } from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
+import { CONTROL, type Outcome } from '../../support/exactly-once/bank-link.ts'
+import { MODES } from '../../support/exactly-once/site.ts'
+import { type NodeFault, runWave, type WavePlan } from '../../support/exactly-once/wave.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
+
+const skip = skipWithout('java')
+const seed = chosenSeed()
+const BANKS_MAX = 10
+/** The waves take these in turn. The short form has only the first. */
+const CONDITIONS: readonly Omit<WavePlan, 'banks'>[] = [
+  { faults: { standalone: 'restarts', joined: 'none' }, hasTails: false },
+  { faults: { standalone: 'none', joined: 'lost' }, hasTails: true },
+  { faults: { standalone: 'earlier', joined: 'restarts' }, hasTails: false },
+  { faults: { standalone: 'none', joined: 'none' }, hasTails: true },
+  { faults: { standalone: 'restarts', joined: 'earlier' }, hasTails: true },
+  { faults: { standalone: 'none', joined: 'lost' }, hasTails: false },
+  { faults: { standalone: 'none', joined: 'restarts' }, hasTails: true },
+]
+
+type Result = Outcome & { readonly wave: number; readonly fault: NodeFault }
+
+const sets: Result[] = []
+const controls: Result[] = []
+
+before(async () => {
+  if (skip) return
+  console.log(`seed ${seed}`)
+  const banks = Math.ceil(chosenRounds(40) / MODES.length)
+  for (let wave = 0; wave * BANKS_MAX < banks; wave++) {
+    const conditions = CONDITIONS[wave % CONDITIONS.length]
+    ok(conditions)
+    const plan = { ...conditions, banks: Math.min(BANKS_MAX, banks - wave * BANKS_MAX) }
+    console.log(`wave ${wave}: ${JSON.stringify(plan)}`)
+    for (const outcome of await runWave(plan, seededRandom(1000 * seed + wave)))
+      (outcome.bank === CONTROL ? controls : sets).push({ ...outcome, wave, fault: plan.faults[outcome.mode] })
+  }
+})
+
+const nameOf = ({ wave, bank, mode }: Result): string => `seed ${seed}, wave ${wave}, ${bank}, ${mode}`
+const labelled = (result: Result, problems: readonly string[]): string[] =>
+  problems.slice(0, 5).map(problem => `${nameOf(result)}: ${problem}`)
+const isAtCut = ({ fallback }: Result): boolean => fallback === undefined
+
+for (const mode of MODES) {
+  const results = (): Result[] => sets.filter(each => each.mode === mode)
+
+  test(`${mode}: the books balance, and every input is counted once [exactly-once: ${mode}]`, { skip }, t => {
+    for (const line of summaryOf(results())) t.diagnostic(line)
+    const atCut = results().filter(isAtCut)
+    ok(atCut.length > 0 && atCut.every(({ transfers, counts }) => transfers.checked > 0 && counts?.checked))
+    deepEqual(
+      atCut.flatMap(each => labelled(each, [...each.transfers.problems, ...(each.counts?.problems ?? [])])),
+      [],
+    )
+  })
+
+  test(`${mode}: no record that a consumer has seen is gone [exactly-once: ${mode}]`, { skip }, () => {
+    deepEqual(
+      results().flatMap(each => labelled(each, each.missing)),
+      [],
+    )
+  })
+
+  test(`${mode}: no set falls back unless a node has died`, { skip }, () => {
+    const steady = results().filter(({ fault }) => fault === 'none')
+    deepEqual(
+      steady.flatMap(each => labelled(each, each.fallback === undefined ? [] : [each.fallback])),
+      [],
+    )
+  })
+}
+
+test('control: without a set, transfers are split and counts are wrong', { skip }, t => {
+  const passed = controls.filter(({ transfers, counts }) => !transfers.problems.length || !counts?.problems.length)
+  t.diagnostic(`${controls.length - passed.length} of ${controls.length} controls fail both audits`)
+  ok(controls.length > 0)
+  deepEqual(passed.map(nameOf), [])
+})
+
+function summaryOf(results: readonly Result[]): string[] {
+  const atCut = results.filter(isAtCut)
+  const sum = (count: (result: Result) => number): number => atCut.reduce((total, each) => total + count(each), 0)
+  const reasons = Map.groupBy(results, ({ fallback }) => fallback?.replace(/bank\d+-[\w-]+|\d+/g, '…'))
+  return [
+    `${results.length} failovers, ${atCut.length} at the cut`,
+    ...[...Map.groupBy(results, ({ fault }) => fault)].map(
+      ([fault, some]) => `node fault "${fault}": ${some.filter(isAtCut).length} of ${some.length} at the cut`,
+    ),
+    ...[...reasons].flatMap(([reason, some]) => (reason === undefined ? [] : `${some.length} fell back: ${reason}`)),
+    `checked ${sum(each => each.transfers.checked)} transfers and ${sum(each => each.counts?.checked ?? 0)} inputs`,
+    `the failovers wrote ${sum(each => each.writtenCommits)} COMMIT and ${sum(each => each.writtenAborts)} ABORT markers, ` +
+      `and exported ${sum(each => each.exportedRecords)} records`,
+    `${sum(each => Number(each.isPurged))} mirrors of a repartition topic had been purged`,
+  ]
+}
