@@ -1,6 +1,7 @@
 /** Recognizes the topics of Kafka Streams, Kafka Connect and MirrorMaker 2 by their names and groups. */
 import { CONNECT_OFFSETS } from '../link/config/recovery-configs.ts'
 import type { SourceScan } from './scan/source-scan.ts'
+import { isStreamsTopic } from './scan/streams-scan.ts'
 
 export interface Applications {
   readonly streams: readonly string[]
@@ -10,11 +11,8 @@ export interface Applications {
   readonly mirrorMaker: readonly string[]
 }
 
-const STREAMS = /-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$/
 const MIRROR_MAKER = /^mm2-.*\.internal$|\.checkpoints\.internal$|(^|\.)heartbeats$/
 const CONNECT_STORE = /(offsets?|configs?|status(es)?)$/i
-
-export const isStreamsTopic = (name: string): boolean => STREAMS.test(name)
 
 export function applicationsOf({ selected, groups = [] }: Pick<SourceScan, 'selected' | 'groups'>): Applications {
   const names = selected.map(({ name }) => name)

@@ -3,7 +3,6 @@ import { mapAll } from '../../core/bounded-work.ts'
 import { deniedOperations } from '../../destination/client/cache/topic-permissions.ts'
 import { isNeverMirrored } from '../../link/config/topic-rules.ts'
 import type { SourceCluster, SourceGroup, TransactionalWriters } from '../../link/ports/index.ts'
-import { isStreamsTopic } from '../applications.ts'
 import { type ClusterScan, describeTopics, featureLevel, orUnknown } from './cluster-scan.ts'
 
 export interface StreamsApplication {
@@ -33,6 +32,9 @@ export type Writers = ReadonlyMap<string, TransactionalWriters | undefined>
 
 /** With `exactly_once_v2`, a transactional id is the application id, the process id and the number of the thread. */
 const TRANSACTIONAL_ID = /^(.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}-\d+$/
+
+export const isStreamsTopic = (name: string): boolean =>
+  /-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$/.test(name)
 
 const isComplete = (found: TransactionalWriters | undefined): boolean => found?.unnamed === 0 && !found.error
 
