@@ -49,34 +49,26 @@ const labelled = (result: Result, problems: readonly string[]): string[] =>
   problems.slice(0, 5).map(problem => `${nameOf(result)}: ${problem}`)
 const isAtCut = ({ fallback }: Result): boolean => fallback === undefined
 
-for (const mode of MODES) {
-  const results = (): Result[] => sets.filter(each => each.mode === mode)
+test('the books balance, and every input is counted once [exactly-once: standalone, joined]', { skip }, t => {
+  const ofModes = MODES.map(mode => [mode, sets.filter(each => each.mode === mode)] as const)
+  for (const [mode, results] of ofModes) for (const line of summaryOf(results)) t.diagnostic(`${mode}: ${line}`)
+  const atCut = sets.filter(isAtCut)
+  ok(ofModes.every(([, results]) => results.some(isAtCut)))
+  ok(atCut.every(({ transfers, counts }) => transfers.checked > 0 && counts?.checked))
+  const problems = atCut.flatMap(each => labelled(each, [...each.transfers.problems, ...(each.counts?.problems ?? [])]))
+  deepEqual(problems, [])
+})
 
-  test(`${mode}: the books balance, and every input is counted once [exactly-once: ${mode}]`, { skip }, t => {
-    for (const line of summaryOf(results())) t.diagnostic(line)
-    const atCut = results().filter(isAtCut)
-    ok(atCut.length > 0 && atCut.every(({ transfers, counts }) => transfers.checked > 0 && counts?.checked))
-    deepEqual(
-      atCut.flatMap(each => labelled(each, [...each.transfers.problems, ...(each.counts?.problems ?? [])])),
-      [],
-    )
-  })
+test('no record that a consumer has seen on a mirror is gone [exactly-once: standalone, joined]', { skip }, () => {
+  const missing = sets.flatMap(each => labelled(each, each.missing))
+  deepEqual(missing, [])
+})
 
-  test(`${mode}: no record that a consumer has seen is gone [exactly-once: ${mode}]`, { skip }, () => {
-    deepEqual(
-      results().flatMap(each => labelled(each, each.missing)),
-      [],
-    )
-  })
-
-  test(`${mode}: no set falls back unless a node has died`, { skip }, () => {
-    const steady = results().filter(({ fault }) => fault === 'none')
-    deepEqual(
-      steady.flatMap(each => labelled(each, each.fallback === undefined ? [] : [each.fallback])),
-      [],
-    )
-  })
-}
+test('no set falls back unless a node has died', { skip }, () => {
+  const steady = sets.filter(({ fault }) => fault === 'none')
+  const fallbacks = steady.flatMap(each => labelled(each, each.fallback === undefined ? [] : [each.fallback]))
+  deepEqual(fallbacks, [])
+})
 
 test('control: without a set, transfers are split and counts are wrong', { skip }, t => {
   const passed = controls.filter(({ transfers, counts }) => !transfers.problems.length || !counts?.problems.length)
