@@ -110,13 +110,13 @@ test('a follower joins the ISR at the hold, although the leader epoch began beyo
   const leader = await openLeader(t, { isr: [1], hold: at(1) })
   await leader.append(plain, plain)
   await leader.reopen('unknown')
-  leader.followerAt(0)
-  strictEqual(leader.partition.isrProposal, undefined)
+  const proposedAt = (offset: number): readonly number[] | undefined => {
+    leader.followerAt(offset)
+    return leader.partition.isrProposal?.isr
+  }
+  strictEqual(proposedAt(0), undefined)
   await leader.hold(at(1))
-  leader.followerAt(0)
-  strictEqual(leader.partition.isrProposal, undefined)
-  leader.followerAt(1)
-  deepStrictEqual(leader.partition.isrProposal?.isr, [1, 2])
+  deepStrictEqual([proposedAt(0), proposedAt(1)], [undefined, [1, 2]])
 })
 
 test('a hold takes nothing back that was visible', async t => {
