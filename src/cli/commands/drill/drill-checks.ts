@@ -153,7 +153,8 @@ export function judgeSets(sets: readonly ConsistencySetData[], rows: readonly Al
     if (state === 'INACTIVE') return found('WARNING', `The set "${name}" is INACTIVE: ${reason}`)
     if (state !== 'CONSISTENT') return found('FAILED', `The set "${name}" is ${state}: ${reason}`, { code: NO_CUT })
     const fallback = rows.find(row => row.consistency?.set === name && !endsAtCut(row))?.consistency
-    return fallback ? found('FAILED', `The set "${name}" would fall back: ${fallback.reason}`, { code: NO_CUT }) : []
+    if (fallback) return found('FAILED', `The set "${name}" would fall back: ${fallback.reason}`, { code: NO_CUT })
+    return reason === null ? [] : found('WARNING', `The set "${name}" has stalled: ${reason}`, { code: 'CUT_STALLED' })
   })
   return { summary: listed(sets.map(set => `${set.name} (${cutText(set)})`)), findings }
 }

@@ -129,7 +129,12 @@ test('the cost is unknown if a topic is refused, or its lag is unknown or outdat
 
 test('a set passes only if it has a cut, and its dry run ends there', async () => {
   const check = async (state: string, isConsistent: boolean): Promise<unknown[]> => {
-    const set = { name: 'bank', state, reason: 'a cause', cut_age_ms: state === 'NO_CUT' ? null : 2000 }
+    const set = {
+      name: 'bank',
+      state,
+      reason: state === 'CONSISTENT' ? null : 'a cause',
+      cut_age_ms: state === 'NO_CUT' ? null : 2000,
+    }
     const consistency = { set: 'bank', is_consistent: isConsistent, reason: 'a cause' }
     const row = { consistency, ...warning(isConsistent ? 'GROUPS_REWOUND' : 'CUT_NOT_USED') }
     const report = await drillWith({ link: { consistency_sets: [set] }, row })
@@ -139,6 +144,13 @@ test('a set passes only if it has a cut, and its dry run ends there', async () =
   deepEqual(await check('CONSISTENT', false), ['consistency FAILED', 'bank (cut 2 s old)'])
   deepEqual(await check('UNKNOWN', true), ['consistency FAILED', 'bank (cut 2 s old)'])
   deepEqual(await check('NO_CUT', false), ['consistency FAILED', 'bank (no cut)'])
+})
+
+test('a set whose cut has stalled is a warning with the reason', async () => {
+  const set = { name: 'bank', state: 'CONSISTENT', reason: 'a mirror is paused', cut_age_ms: 40_000 }
+  const report = await drillWith({ link: { consistency_sets: [set] } })
+  equal(unpassed(report), 'consistency WARNING')
+  match(drillMarkdown(report), /has stalled: a mirror is paused/)
 })
 
 test('an accepted finding is a warning, and the report says so', async () => {
