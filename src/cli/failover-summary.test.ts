@@ -1,5 +1,8 @@
 /** The result of a failover fits on one screen, and piped output keeps its table. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { ZERO_UUID } from '../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../core/warning-codes.ts'
@@ -127,4 +130,41 @@ test('a topic without a mirror counts as lost, and a group that needs a reset co
   }))
   const text = (await lockstep(engine, FAILOVER, undefined, 80)).out.replace(/\s+/g, ' ')
   match(text, /Possibly records of new \(no mirror\)\..* Check - topic-19: Reset "billing" to 100\./)
+})
+
+/** A row of the topic that ends at the cut of the set. Without `exportedRecords`, it is that of a dry run. */
+function rowAtCut(topic: string, set: string, exportedRecords: number | null = null): AlterMirrorRow {
+  const exportDirectory = exportedRecords ? `/exports/${topic}-2030-01-31T10-00-00-000Z` : null
+  const consistency = { set, isConsistent: true, reason: null, cutTimeMs: 1, exportedRecords, exportDirectory }
+  return {
+    mirrorTopicName: topic,
+    errorCode: null,
+    errorMessage: null,
+    lags: fakeMirror(topic).lags,
+    partitions: [{ partition: 0, endOffset: 9, stopOffset: 9, lastKnownLag: 80, waitingFor: null }],
+    openTransactions: 0,
+    consistency,
+    warnings: cutWarnings(consistency),
+  }
+}
+
+test('an apply reports the outcome of a set once, and its dry run the preview', async t => {
+  const directory = await mkdtemp(join(tmpdir(), 'lockstep-apply-'))
+  t.after(() => rm(directory, { recursive: true }))
+  const file = join(directory, 'links.yaml')
+  const mirrors = [{ topic: 'orders', state: 'failed-over' }]
+  await writeFile(
+    file,
+    JSON.stringify({ links: [{ name: 'west', configs: { 'bootstrap.servers': 'west:9092' }, mirrors }] }),
+  )
+  const engine = engineWith(String, [])
+  engine.mirrors = [fakeMirror('orders')]
+  engine.alterMirrors = async (_link, _action, { validateOnly }) => {
+    if (!validateOnly) engine.mirrors = [fakeMirror('orders', { status: 'STOPPED' })]
+    return [rowAtCut('orders', 'bank', validateOnly ? null : 40)]
+  }
+  const apply = ['apply', '-f', file, '--allow-failover']
+  match((await lockstep(engine, [...apply, '--dry-run'])).err, /"bank" would end at .* export and drop the records/)
+  const { code, err } = await lockstep(engine, apply)
+  deepStrictEqual([code, err.match(/would|ended at|exported 40/g)], [0, ['ended at', 'exported 40']], err)
 })

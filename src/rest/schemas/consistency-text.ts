@@ -48,7 +48,10 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
       fallback
         ? `${subject}: ${fallback.reason}.`
         : `${subject}, which ${isDry ? 'is' : 'was'} ${durationText(Math.max(0, atMs - cutMs))} old.`,
-      !fallback && !isDry && 'Start its application with empty local state.',
+      !fallback &&
+        (isDry
+          ? 'The failover would export and drop the records beyond the cut.'
+          : 'Start its application with empty local state.'),
       records > 0 &&
         `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${listed([...places])}`,
       records > 0 && fallback && '(check whether the topics have kept them before you write them back).',

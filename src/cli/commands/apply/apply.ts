@@ -66,7 +66,8 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
     ),
   )
   const codes = new Map([...previewCodes, ...plans.flatMap(plan => plan.linkCodes ?? [])])
-  const warnings = [...new Set([...previewCodes.keys(), ...plans.flatMap(plan => plan.warnings)]), ...unconfirmed]
+  const ofPlans = plans.flatMap(plan => [...plan.warnings, ...(plan.setOutcomes ?? [])])
+  const warnings = [...new Set([...previewCodes.keys(), ...ofPlans]), ...unconfirmed]
   printReport(context, {
     lines: failures.length > 0 && !isDry ? [] : [summaryOf(changes.length, isDry)],
     data: { dry_run: isDry, changes, failures },

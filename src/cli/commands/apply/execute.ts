@@ -15,6 +15,7 @@ import {
   isDeletable,
   type LinkPlan,
   type MirrorChange,
+  noteRows,
   PAUSED,
   STATE_ACTIONS,
   type StateAction,
@@ -29,6 +30,8 @@ import {
  */
 export async function execute(admin: AdminClient, plans: readonly LinkPlan[], timeoutMs: number): Promise<void> {
   const created = new Set(plans.flatMap(plan => changesOf(plan, 'create').map(({ topic }) => topic)))
+  // The preview of a failover must not pass for its result.
+  for (const plan of plans) plan.setOutcomes = []
   const runs = plans.map(plan => new LinkRun(admin, plan, timeoutMs))
   const independent = runs.filter(({ plan }) => plan.predecessor === undefined)
   await Promise.all(independent.map(run => run.configure()))
@@ -161,12 +164,13 @@ async function runAction(admin: AdminClient, plan: LinkPlan, action: StateAction
   if (topics.length === 0) return
   const accepted: string[] = []
   const startMs = performance.now()
-  for (const row of await admin.alterMirrors(plan.declared.name, action, topics, { retryTimeoutMs: timeoutMs })) {
+  const rows = await admin.alterMirrors(plan.declared.name, action, topics, { retryTimeoutMs: timeoutMs })
+  for (const row of rows) {
     if (isRefused(row))
       plan.failures.push(`The ${action} of "${row.mirror_topic_name}" was refused: ${row.error_message}`)
     else accepted.push(row.mirror_topic_name)
-    plan.warnings.push(...row.warnings)
   }
+  noteRows(plan, action, rows)
   await admin.waitForMirrors(plan.declared.name, action, accepted, { timeoutMs, startMs })
 }
 

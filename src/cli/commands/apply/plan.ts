@@ -13,9 +13,10 @@ import { forEachBounded } from '../../../core/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
 import type { TopicConfigDataList } from '../../../rest/schemas/configs.ts'
+import { setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
 import type { CheckedDefinitionData, LinkDefinitionData } from '../../../rest/schemas/link-definition.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
-import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
+import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { isRefused } from '../mirror/alter-rows.ts'
 import { type Declaration, type DeclaredLink, type DeclaredMirror, duplicates } from './links-file.ts'
 
@@ -61,6 +62,8 @@ export interface LinkPlan {
   /** Failed mirrors and links, and mirrors that cannot be auto-created. They need an operator, but do not prevent other changes. */
   readonly failures: string[]
   readonly warnings: string[]
+  /** How the failover would end its consistency sets, or after the apply how it has ended them. */
+  setOutcomes?: readonly string[]
   /** The node's previews of the new mirrors. */
   previews?: Pick<CheckedDefinitionData, 'mirror_previews' | 'mirror_preview_codes'>
   /** The codes of the warnings about the link's properties, by their text in `warnings`. */
@@ -331,10 +334,15 @@ async function validateAction(
     return
   }
   const origins = new Map(changes.map(({ topic, declared }) => [topic, declared.origin]))
-  for (const row of await admin.alterMirrors(plan.declared.name, action, [...origins.keys()], { validateOnly: true })) {
-    if (isRefused(row)) plan.problems.push(`${origins.get(row.mirror_topic_name)}: ${row.error_message}`)
-    plan.warnings.push(...row.warnings)
-  }
+  const rows = await admin.alterMirrors(plan.declared.name, action, [...origins.keys()], { validateOnly: true })
+  for (const row of rows.filter(isRefused))
+    plan.problems.push(`${origins.get(row.mirror_topic_name)}: ${row.error_message}`)
+  noteRows(plan, action, rows)
+}
+
+export function noteRows(plan: LinkPlan, action: StateAction, rows: readonly AlterRow[]): void {
+  plan.warnings.push(...rows.flatMap(row => withoutSetWarnings(row).warnings))
+  if (action === 'failover') plan.setOutcomes = setOutcomes(rows, Date.now()).map(({ full }) => full)
 }
 
 /** True if the update resumes a paused link, or replaces a broken connection with one that the node has checked. */
