@@ -1,6 +1,7 @@
 /** `lockstep tail produce` */
 import { resolve } from 'node:path'
 import type { CommandAction } from '../cli/command-row.ts'
+import { filesOfOneExport } from '../cli/commands/tail/export-layout.ts'
 import { type ExportedRecords, openExport } from '../cli/commands/tail/exported-records.ts'
 import type { CommandContext } from '../cli/context.ts'
 import { Interrupted, PartlyFailed } from '../cli/failure.ts'
@@ -30,8 +31,9 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Undecided', key: 'undecided', value: undecidedIn },
 ]
 
-export const produceTails: CommandAction<Options> = async (context, paths, options) => {
+export const produceTails: CommandAction<Options> = async (context, args, options) => {
   const { topic, dryRun = false, overwriteNewerValues = false, repeatUncertain = false } = options
+  const paths = (await Promise.all(args.map(filesOfOneExport))).flat()
   const files: ExportedRecords[] = []
   for (const path of new Map(paths.map(given => [resolve(given), given])).values()) files.push(await openExport(path))
   // Within one export, history precedes the stranded records. The names of later exports sort after earlier ones.

@@ -1,6 +1,6 @@
 /** Which records of an export count as committed, and which files are refused before any record is used. */
 import { deepEqual, rejects } from 'node:assert/strict'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -8,6 +8,7 @@ import { batchAt } from '../link/fakes/engine-fixture.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../protocol/batches/control-batch.ts'
 import { FILLER_HEADER } from '../protocol/batches/filler-record.ts'
+import { filesOfOneExport } from './commands/tail/export-layout.ts'
 import { openExport } from './commands/tail/exported-records.ts'
 
 const PATH = 'shop.orders-2-2030-01-31T10-00-00-000Z/3/00000000000000000010.log'
@@ -64,4 +65,15 @@ test('a file that was moved, is unfinished, or was joined with another is refuse
     await writeFile(path.replace(/log$/, 'json'), text)
     await rejects(openExport(path), /10\.json does not describe the export beside it/)
   }
+})
+
+test('the directory of an export stands for its files, and the parent of several exports is refused', async t => {
+  const path = await saved(t, [batchAt(10, 2)])
+  const directory = join(path, '../..')
+  await writeFile(path.replace(/log$/, 'json'), '')
+  await cp(dirname(path), join(directory, '4'), { recursive: true })
+  deepEqual(await filesOfOneExport(path), [path])
+  deepEqual(await filesOfOneExport(directory), [path, join(directory, '4/00000000000000000010.log')])
+  await cp(directory, directory.replace('shop.orders-2', 'counts'), { recursive: true })
+  await rejects(filesOfOneExport(dirname(directory)), /contains several exports/)
 })

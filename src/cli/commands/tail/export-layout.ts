@@ -2,7 +2,7 @@
  * Where an export's records come from. Its path is `TOPIC-TIME/PARTITION/OFFSET.log` in every release. A recopy also
  * writes `OFFSET.json`, with what the path cannot say.
  */
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { messageOf } from '../../../core/errors.ts'
 
@@ -40,6 +40,21 @@ export function descriptionOf({ clusterId, topicId, topic, partition, fromOffset
     to_offset: toOffset,
   }
   return `${JSON.stringify(fields, null, 2)}\n`
+}
+
+/** The files of an export's directory. Any other path stands for itself, so that opening it reports what is wrong. */
+export async function filesOf(path: string): Promise<string[]> {
+  const names = await readdir(path, { recursive: true }).catch(() => [])
+  const files = names.filter(name => name.endsWith('.log')).sort()
+  return files.length > 0 ? files.map(name => join(path, name)) : [path]
+}
+
+/** The parent of several exports is refused, because writing it back would include output topics and old exports. */
+export async function filesOfOneExport(path: string): Promise<string[]> {
+  const files = await filesOf(path)
+  if (new Set(files.map(file => resolve(file, '../..'))).size > 1)
+    throw new Error(`${path} contains several exports. Name the directory of each export that you want to write back`)
+  return files
 }
 
 export async function readOrigin(path: string): Promise<ExportOrigin> {

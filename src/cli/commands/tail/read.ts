@@ -1,7 +1,5 @@
 /** `lockstep tail read`: prints the records that a restore or a failover has exported. It needs no node. */
 import { isUtf8 } from 'node:buffer'
-import { readdir } from 'node:fs/promises'
-import { join } from 'node:path'
 import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
 import { recordsOf } from '../../../protocol/batches/records-of.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -9,6 +7,7 @@ import type { CommandContext } from '../../context.ts'
 import { wholeNumber } from '../../number-option.ts'
 import { type Column, printRows } from '../../output.ts'
 import { counted, dateText } from '../../words.ts'
+import { filesOf } from './export-layout.ts'
 import { TailFile, type TransactionEnd } from './tail-file.ts'
 
 interface Options {
@@ -67,13 +66,6 @@ export const readTails: CommandAction<Options> = async (context, paths, options)
   const columns = context.format === 'human' ? COLUMNS : [...COLUMNS, ...MORE]
   printRows(context, rows, { columns, empty: 'No records.' })
   if (left > 0) printRemaining(context, left)
-}
-
-/** The files of an export's directory. Any other path stands for itself, so that opening it reports what is wrong. */
-async function filesOf(path: string): Promise<string[]> {
-  const names = await readdir(path, { recursive: true }).catch(() => [])
-  const files = names.filter(name => name.endsWith('.log')).sort()
-  return files.length > 0 ? files.map(name => join(path, name)) : [path]
 }
 
 function printRemaining({ terminal }: CommandContext, left: number): void {
