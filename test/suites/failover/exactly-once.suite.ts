@@ -41,6 +41,7 @@ before(async () => {
     console.log(`wave ${wave}: ${JSON.stringify(plan)}`)
     for (const outcome of await runWave(plan, seededRandom(1000 * seed + wave)))
       (outcome.bank === CONTROL ? controls : sets).push({ ...outcome, wave, fault: plan.faults[outcome.mode] })
+    console.log(`so far: ${summaryOf(sets).join('; ')}`)
   }
 })
 
@@ -48,6 +49,8 @@ const nameOf = ({ wave, bank, mode }: Result): string => `seed ${seed}, wave ${w
 const labelled = (result: Result, problems: readonly string[]): string[] =>
   problems.slice(0, 5).map(problem => `${nameOf(result)}: ${problem}`)
 const isAtCut = ({ fallback }: Result): boolean => fallback === undefined
+const problemsOf = (result: Result): string[] =>
+  isAtCut(result) ? [...result.transfers.problems, ...(result.counts?.problems ?? [])] : []
 
 test('the books balance, and every input is counted once [exactly-once: standalone, joined]', { skip }, t => {
   const ofModes = MODES.map(mode => [mode, sets.filter(each => each.mode === mode)] as const)
@@ -55,7 +58,7 @@ test('the books balance, and every input is counted once [exactly-once: standalo
   const atCut = sets.filter(isAtCut)
   ok(ofModes.every(([, results]) => results.some(isAtCut)))
   ok(atCut.every(({ transfers, counts }) => transfers.checked > 0 && counts?.checked))
-  const problems = atCut.flatMap(each => labelled(each, [...each.transfers.problems, ...(each.counts?.problems ?? [])]))
+  const problems = atCut.flatMap(each => labelled(each, problemsOf(each)))
   deepEqual(problems, [])
 })
 
@@ -87,6 +90,7 @@ function summaryOf(results: readonly Result[]): string[] {
       ([fault, some]) => `node fault "${fault}": ${some.filter(isAtCut).length} of ${some.length} at the cut`,
     ),
     ...[...reasons].flatMap(([reason, some]) => (reason === undefined ? [] : `${some.length} fell back: ${reason}`)),
+    `${results.filter(each => each.missing.length > 0 || problemsOf(each).length > 0).length} have failed an audit`,
     `checked ${sum(each => each.transfers.checked)} transfers and ${sum(each => each.counts?.checked ?? 0)} inputs`,
     `the failovers wrote ${sum(each => each.writtenCommits)} COMMIT and ${sum(each => each.writtenAborts)} ABORT markers, ` +
       `and exported ${sum(each => each.exportedRecords)} records`,

@@ -35,9 +35,11 @@ final class Counter {
         properties.put("statestore.cache.max.bytes", "0");
         properties.put("commit.interval.ms", String.valueOf(commitMs));
         properties.put("repartition.purge.interval.ms", String.valueOf(purgeMs));
+        // A cleaner would remove records that a consumer has seen.
+        properties.put("topic.min.compaction.lag.ms", "3600000");
         properties.put("producer.transaction.timeout.ms", "60000");
         properties.put("producer.linger.ms", "50");
-        properties.put("consumer.fetch.max.wait.ms", "200");
+        properties.put("consumer.fetch.max.wait.ms", "300");
         properties.put("main.consumer.fetch.min.bytes", "10000");
         KafkaStreams streams = new KafkaStreams(topology(bank).build(), properties, new GatedPurges());
         streams.setUncaughtExceptionHandler(error -> StreamThreadExceptionResponse.REPLACE_THREAD);

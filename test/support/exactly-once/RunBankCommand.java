@@ -11,7 +11,8 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 
 /**
  * args: {bootstrap, bank, seed}. The key of a transfer's records is TELLER/NUMBER, and their value is ACCOUNT AMOUNT. A teller
- * numbers its committed transfers from 0. Events are written without transactions, and some of them twice.
+ * numbers its committed transfers from 0. Events are written without transactions, and some of them twice. The producers
+ * wait for the property `bank.open`, so that they do not slow the creation of the mirrors.
  */
 public final class RunBankCommand implements Command {
     @Override
@@ -63,6 +64,7 @@ public final class RunBankCommand implements Command {
     private static void inBackground(Callable<Void> work) {
         new Thread(() -> {
             try {
+                while (!Boolean.getBoolean("bank.open")) Thread.sleep(100);
                 work.call();
             } catch (Exception error) {
                 error.printStackTrace();

@@ -62,9 +62,9 @@ export class BankLink {
       'client.id': name,
       // Fewer requests leave CPU time for more banks.
       'replica.fetch.min.bytes': '10000',
-      'replica.fetch.wait.max.ms': '150',
+      'replica.fetch.wait.max.ms': '250',
       'consumer.offset.sync.enable': 'true',
-      'consumer.offset.sync.ms': '1000',
+      'consumer.offset.sync.ms': '2000',
       'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
     }
     const link = await MirrorLink.create(this.destination.nodes[0], name, { bootstrap, configs })

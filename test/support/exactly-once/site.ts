@@ -37,13 +37,16 @@ export interface Source {
   readonly kill: () => Promise<void>
 }
 
+/** On two cores, a broker's many threads would starve the single thread of a node. */
+const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1' }
+
 export async function startSource(opened: Opened, random: Random): Promise<Source> {
   const [near = 0, port = 0] = await freePorts(2)
   const skew = await opened.add(Promise.resolve(new SkewedOffsets(port, random)))
   const line = await opened.add(startLaggingLine(near, port, skew.amend))
   const [driver, { bootstrap, cluster }] = await settled([
     startDriver(opened),
-    startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }),
+    startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }, { properties: FEW_THREADS }),
   ])
   const kill = async (): Promise<void> => {
     await cluster.node(1).kill()
@@ -62,7 +65,7 @@ export async function startDestinations(
     'group.initial.rebalance.delay.ms': '0',
   }
   // A busy machine must not end the session of a node that is meant to stay.
-  const session = { 'broker.session.timeout.ms': losesNode ? '9000' : '60000' }
+  const session = { 'broker.session.timeout.ms': losesNode ? '15000' : '60000' }
   const ofNodes = {
     'lockstep.secret.key.file': await writeSecretKey(opened),
     ...(tailBytes !== undefined && { 'lockstep.log.local.max.bytes': String(tailBytes) }),
@@ -70,7 +73,7 @@ export async function startDestinations(
   const [driver, standalone, cluster] = await settled([
     startDriver(opened),
     opened.add(LockstepNode.start({ properties })),
-    opened.add(KafkaCluster.start({ version: '4.3.1', properties: session })),
+    opened.add(KafkaCluster.start({ version: '4.3.1', properties: { ...FEW_THREADS, ...session } })),
   ])
   const join = (nodeId: number) => startJoinedNode(cluster, { nodeId, properties: ofNodes })
   const joined = await opened.all<[LockstepNode, LockstepNode]>([join(1001), join(1002)])

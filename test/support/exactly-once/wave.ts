@@ -85,11 +85,12 @@ class Wave {
       const topics = links.flatMap(link => (link.destination === destination ? link.topics : []))
       await destination.side.call('watch-mirrors', { op: 'start', topics })
     }
+    await source.side.call('set-property', { name: 'bank.open', value: 'true' })
     await settled(links.flatMap(link => [link.awaitOutput(), link.awaitCut()]))
     if (plan.hasTails) await this.#fillTails()
     const crashed = destinations.filter(({ mode }) => plan.faults[mode] === 'earlier')
     await settled(crashed.map(({ nodes }) => pick(nodes, random).crash()))
-    await settled(links.map(link => link.awaitCut()))
+    if (crashed.length > 0) await settled(links.map(link => link.awaitCut()))
     await source.side.call('set-property', { name: 'bank.purges', value: 'true' })
     source.skew.isOn = true
     await this.#unbalanceControl()
