@@ -116,7 +116,8 @@ test('each set has one outcome, in the prompt, the summary, the details and the 
     const { out, err, asked } = await lockstep(engine, args, 'n', 80)
     const text = [...asked, out, err].join(' ').replace(/\s+/g, ' ')
     deepStrictEqual(text.match(/set "\w+"|exported/g), ['set "shop"', 'set "bank"', 'exported'], text)
-    match(text, /"shop" did not fail over exactly once: why\..* 30 records beyond the cut to \/exports\/\*-2030-/)
+    match(text, /"shop" did not fail over exactly once: why\..* 30 records beyond the cut to these directories/)
+    match(text, /in \/exports\/: topic-0-2030-\S+ topic-1-\S+ topic-2-\S+ and 7 more \(write back only input topics\)/)
   }
 })
 

@@ -16,8 +16,7 @@ export interface SetOutcome {
 
 /** The outcome of the set says the same, and says it once for all its topics. */
 const OF_SETS: readonly string[] = ['CUT_NOT_USED', 'RECORDS_EXPORTED'] satisfies WarningCode[]
-/** The exports of a set differ only in the topic name, which precedes the time of the cut. */
-const TOPIC_OF_EXPORT = /[^/\\]+(?=-\d{4}-\d\d-\d\dT[\d-]+Z$)/
+const EXPORTS_SHOWN = 3
 
 export const cutText = ({ cut_age_ms: ageMs }: ConsistencySetData): string =>
   ageMs === null ? 'no cut' : `cut ${durationText(ageMs)} old`
@@ -39,7 +38,6 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
     const cutMs = Math.min(...topics.map(({ cut_time_ms: ms }) => ms ?? atMs))
     const records = topics.reduce((sum, topic) => sum + (topic.exported_records ?? 0), 0)
     const directories = topics.flatMap(topic => topic.export_directory ?? [])
-    const places = new Set(directories.map(path => (directories[1] ? path.replace(TOPIC_OF_EXPORT, '*') : path)))
     const verdict = fallback
       ? `${isDry ? 'would' : 'did'} not fail over exactly once`
       : `${isDry ? 'would end' : 'ended'} at its consistent cut`
@@ -53,12 +51,21 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
           ? 'The failover would export and drop the records beyond the cut.'
           : 'Start its application with empty local state.'),
       records > 0 &&
-        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${listed([...places])}`,
-      records > 0 && fallback && '(check whether the topics have kept them before you write them back).',
+        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories)}`,
+      records > 0 &&
+        `(write back only input topics${fallback ? ', and check first whether they have kept the records' : ''}).`,
     ]
     return { set, isConsistent: !fallback, brief: `${subject}.`, full: sentences.filter(Boolean).join(' ') }
   })
   return outcomes.sort((a, b) => Number(a.isConsistent) - Number(b.isConsistent))
+}
+
+/** Never a pattern, which would also match the exports of other sets. */
+function exportsText(paths: readonly string[]): string {
+  const parent = paths[0]?.replace(/[^/\\]+$/, '') ?? ''
+  if (paths.length < 2 || !paths.every(path => path.startsWith(parent))) return listed(paths, EXPORTS_SHOWN)
+  const names = paths.map(path => path.slice(parent.length))
+  return `these directories in ${parent}: ${listed(names, EXPORTS_SHOWN)}`
 }
 
 /** The row without what `setOutcomes` reports. */
