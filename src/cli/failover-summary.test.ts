@@ -169,3 +169,14 @@ test('an apply reports the outcome of a set once, and its dry run the preview', 
   const { code, err } = await lockstep(engine, apply)
   deepStrictEqual([code, err.match(/would|ended at|exported 40/g)], [0, ['ended at', 'exported 40']], err)
 })
+
+test('the summary has the cause of a stalled cut once for each set', async () => {
+  const engine = engineWith(String, [])
+  engine.rows = ['bank', 'bank', 'shop', 'shop'].map((set, index) => {
+    const message = `the consistency set "${set}" shows no new records: the cut is 40 s old, because ${set}-in is paused`
+    const reason = { code: 'CUT_STALLED', level: 'DEGRADED', message, partitions: [] } as const
+    return { ...rowAtCut(`topic-${index}`, set), health: { level: 'DEGRADED', reasons: [reason] } }
+  })
+  const { out } = await lockstep(engine, [...FAILOVER, '--dry-run'], undefined, 80)
+  deepStrictEqual(out.replace(/\s+/g, ' ').match(/\S+(?= is paused)/g), ['bank-in', 'shop-in'], out)
+})

@@ -15,7 +15,7 @@ export interface FailoverSummary {
 }
 
 export interface Risk {
-  /** A sentence whose length does not depend on the rows, and the affected topics. */
+  /** The affected topics, and a sentence that depends on the rows only for a stalled cut. */
   readonly brief: string
   /** The first message of this cause, with its remedy. */
   readonly full: string
@@ -130,6 +130,8 @@ interface Finding {
   readonly topic: string
   readonly message: string
   readonly meaning?: string
+  /** Each consistency set has its own cause. */
+  readonly set?: string | undefined
 }
 
 function risksOf(rows: readonly AlterRow[]): Risk[] {
@@ -161,13 +163,18 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
         topic,
         message,
         meaning: `The mirror reports ${code}.`,
+        ...(code === 'CUT_STALLED' && { meaning: `${message}.`, set: row.consistency?.set }),
       })),
     ]
   })
   const causes = Map.groupBy(findings, ({ code }) => code)
   const rank = (code: string): number =>
     FIRST.includes(code) ? FIRST.indexOf(code) : FIRST.length + LAST.indexOf(code) + 1
-  return [...causes].sort(([a], [b]) => rank(a) - rank(b)).map(([code, same]) => riskOf(code, same, rows.length))
+  return [...causes]
+    .sort(([a], [b]) => rank(a) - rank(b))
+    .flatMap(([code, same]) =>
+      [...Map.groupBy(same, ({ set }) => set).values()].map(some => riskOf(code, some, rows.length)),
+    )
 }
 
 function riskOf(code: string, findings: readonly Finding[], topicCount: number): Risk {
