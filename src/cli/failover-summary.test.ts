@@ -180,3 +180,13 @@ test('the summary has the cause of a stalled cut once for each set', async () =>
   const { out } = await lockstep(engine, [...FAILOVER, '--dry-run'], undefined, 80)
   deepStrictEqual(out.replace(/\s+/g, ' ').match(/\S+(?= is paused)/g), ['bank-in', 'shop-in'], out)
 })
+
+test('the lag is an upper bound of the lost records only for topics that end at a cut', async () => {
+  const engine = engineWith(String, [])
+  const { consistency: _, ...plain } = rowAtCut('clicks', 'none')
+  engine.rows = [rowAtCut('orders', 'bank', 40), plain]
+  const { out, asked } = await lockstep(engine, FAILOVER.slice(0, -1), 'y', 200)
+  match(String(asked), /At the last known lag, up to /)
+  match(out, /Lost +80 records of clicks\. Up to 80 records of orders\./)
+  match((await lockstep(engine, FAILOVER)).err, /left up to 80 records of 1 topic beyond.*left at least 80 records/s)
+})

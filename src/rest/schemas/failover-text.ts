@@ -72,14 +72,18 @@ function lostText(rows: readonly AlterRow[]): string {
   const others = [...new Set(rows.flatMap(row => row.recovery_point?.held_back_by ?? []))].filter(
     name => !named.has(name),
   )
-  const records = counted(sum(lagging.map(lagOf)), 'record')
+  const recordsOf = (some: readonly AlterRow[], prefix = ''): string | false =>
+    some.length > 0 &&
+    `${prefix}${counted(sum(some.map(lagOf)), 'record')} of ${namesOf(some.map(row => row.mirror_topic_name))}.`
   const atCut = rows.filter(endsAtCut).length
   const later =
     atCut === 0
       ? 'accepted after its last response'
       : `committed after the cut${atCut < rows.length ? ', or for other topics after its last response' : ''}`
   return sentences(
-    lagging.length > 0 && `${records} of ${namesOf([...named])}.`,
+    recordsOf(lagging.filter(row => !endsAtCut(row))),
+    // The lag counts offsets, which include transaction markers. The export beside it counts records.
+    recordsOf(lagging.filter(endsAtCut), 'Up to '),
     unknown > 0 && `An unknown number in ${counted(unknown, 'partition')}.`,
     others.length > 0 && `Possibly records of ${namesOf(others)}.`,
     aborted > 0 && `${counted(aborted, 'open transaction')}.`,

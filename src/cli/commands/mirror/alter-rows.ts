@@ -1,5 +1,6 @@
 /** The table that every verb on mirrors prints: a row per partition, or one row with -1 for a refused topic. */
 import { listed } from '../../../core/listed.ts'
+import { endsAtCut } from '../../../rest/schemas/consistency-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows, printText, printWarnings } from '../../output.ts'
@@ -110,13 +111,16 @@ function warningsOf(rows: readonly AlterRow[]): string[] {
 
 /** The records that a failover leaves at the source. The lag excludes writes after the source's last response. */
 export function lossOf(rows: readonly AlterRow[], isDry: boolean): string[] {
-  const lags = rows.map(row => row.partitions.reduce((sum, part) => sum + (part.last_known_lag ?? 0), 0))
-  const records = lags.reduce((sum, lag) => sum + lag, 0)
-  if (records === 0) return []
-  const topics = counted(lags.filter(lag => lag > 0).length, 'topic')
-  return [
-    `The failover ${isDry ? 'would leave' : 'left'} at least ${counted(records, 'record')} of ${topics} unmirrored.`,
-  ]
+  return [...Map.groupBy(rows, endsAtCut)].flatMap(([isAtCut, some]) => {
+    const lags = some.map(row => row.partitions.reduce((sum, part) => sum + (part.last_known_lag ?? 0), 0))
+    const records = lags.reduce((sum, lag) => sum + lag, 0)
+    if (records === 0) return []
+    const loss = `${counted(records, 'record')} of ${counted(lags.filter(lag => lag > 0).length, 'topic')}`
+    const verb = isDry ? 'would leave' : 'left'
+    return isAtCut
+      ? `At the last known lag, the failover ${verb} up to ${loss} beyond the cut.`
+      : `The failover ${verb} at least ${loss} unmirrored.`
+  })
 }
 
 function rowsOf(row: AlterRow): Row[] {

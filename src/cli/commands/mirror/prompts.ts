@@ -2,6 +2,7 @@
 
 import { durationText } from '../../../core/duration-text.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
+import { endsAtCut } from '../../../rest/schemas/consistency-text.ts'
 import { hasUnknownLag } from '../../../rest/schemas/health-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import { byteText, counted } from '../../words.ts'
@@ -26,7 +27,8 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   return [
     mirrors.length > 0 &&
       `Failing over ${counted(mirrors.length, 'mirror topic')} of link "${link}": mirroring stops permanently.`,
-    mirrors.length > 0 && `At the last known lag, ${lagText(mirrors)} of the source will be missing here.`,
+    mirrors.length > 0 &&
+      `At the last known lag, ${mirrors.some(endsAtCut) ? 'up to ' : ''}${lagText(mirrors)} of the source will be missing here.`,
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${durationText(ageMs)} old.`,
     repeats > 0 && `Groups will repeat ${counted(repeats, 'record')} that they had committed.`,
