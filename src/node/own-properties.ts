@@ -86,7 +86,7 @@ export const ownProperties = {
   'lockstep.export.directory': stringRow({
     mutable: false,
     doc:
-      'Directory for the records that truncate-and-restore exports. ' +
+      'Directory for the records that truncate-and-restore or the failover of a consistency set exports. ' +
       'Default: the path of the data directory with the suffix -exports.',
   }),
   'lockstep.fetch.max.in.flight.bytes': intRow({

@@ -1,7 +1,7 @@
 /** Files that hold what restores cut off. */
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
@@ -22,6 +22,16 @@ test('a tail is there as a whole or not at all, under the name that Kafka gives 
     equal(await readFile(path, 'utf8'), text)
   }
   deepEqual(await readdir(dirname(path)), ['00000000000000000017.log'])
+})
+
+test('the check of the directory creates nothing, and finds a file in its place', async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'tails-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const check = async (path: string) => await tailExports(join(folder, path)).assertWritable?.()
+  await check('a/b')
+  deepEqual(await readdir(folder), [])
+  await writeFile(join(folder, 'a'), '', { mode: 0o777 })
+  for (const path of ['a', 'a/b']) await rejects(check(path), /ENOTDIR/)
 })
 
 test('an export fails if the disk takes only a part of its last batches', async t => {

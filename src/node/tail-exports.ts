@@ -2,8 +2,8 @@
  * Keeps what restores cut off as files: segments as Kafka writes them, which its tools read too. Made by the
  * composition root for the link engine.
  */
-import { mkdir, open, rename } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { access, constants, mkdir, open, rename } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
 import type { ExportedTail, TailExport, TailExports } from '../link/ports/index.ts'
 
 export function tailExports(exportDirectory: string): TailExports {
@@ -12,8 +12,19 @@ export function tailExports(exportDirectory: string): TailExports {
     const name = `${String(baseOffset).padStart(20, '0')}.log`
     return join(exportDirectory, `${topic}-${when}`, String(partition), name)
   }
-  return { pathOf, create: tail => createFile(pathOf(tail)) }
+  return {
+    pathOf,
+    create: tail => createFile(pathOf(tail)),
+    assertWritable: () => assertWritable(resolve(exportDirectory)),
+  }
 }
+
+/** A missing directory needs a writable parent. The trailing slash makes a file fail. */
+const assertWritable = (directory: string): Promise<void> =>
+  access(`${directory}/`, constants.W_OK | constants.X_OK).catch(async error => {
+    if (error.code !== 'ENOENT') throw error
+    await assertWritable(dirname(directory))
+  })
 
 /** Under another name until it is whole. */
 async function createFile(path: string): Promise<TailExport> {

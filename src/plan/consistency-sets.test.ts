@@ -58,7 +58,9 @@ test('an application is recognized by its group type, its internal topics or its
 
 test('a set has the inputs, the outputs and a prefix, and the finding names what is unknown', () => {
   const { sets, findings } = proposal({ unchecked: ['audit'] })
-  deepStrictEqual(sets, [{ name: 'counter', topics: ['counts', 'events', 'counter-*'], groups: ['counter'] }])
+  deepStrictEqual(sets, [
+    { name: 'counter', topics: ['counter-store-changelog', 'counts', 'events', 'counter-*'], groups: ['counter'] },
+  ])
   match(findings.map(({ hint }) => hint).join(), /^Check that the set has every output.*audit are unknown\.$/)
   deepStrictEqual(proposal({ unselected: ['counter-notes'] }).sets[0]?.topics, [
     'counter-store-changelog',
@@ -76,8 +78,12 @@ test('applications that share a topic form one set, and a link accepts the uncom
   ]
   const { sets } = proposal({ applications })
   deepStrictEqual(sets, [
-    { name: 'a-b', topics: ['other', 'a-b-*'], groups: ['a-b'] },
-    { name: 'a', topics: ['a-store-changelog', 'in', 'out', 'x', 'y', 'c-*', 'd-*'], groups: ['a', 'c', 'd'] },
+    { name: 'a-b', topics: ['a-b-store-changelog', 'other', 'a-b-*'], groups: ['a-b'] },
+    {
+      name: 'a',
+      topics: ['a-store-changelog', 'c-store-changelog', 'd-store-changelog', 'in', 'out', 'x', 'y', 'c-*', 'd-*'],
+      groups: ['a', 'c', 'd'],
+    },
   ])
   const file = 'configs:\n  bootstrap.servers: a:1\n'
   const [, value = ''] = /^ {2}# mirror\.consistency\.sets: '(.*)'$/m.exec(withProposedSets(file, sets)) ?? []

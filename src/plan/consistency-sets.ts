@@ -78,7 +78,10 @@ function sharingTopics(applications: readonly StreamsApplication[]): StreamsAppl
   }, [])
 }
 
-/** A prefix also covers the internal topics of a later topology, but it must not take those of another application. */
+/**
+ * A prefix also covers the internal topics of a later topology, but it must not take those of another application. The
+ * known topics keep their names, because a prefix misses a topic that ACLs hide from the link.
+ */
 function setOf({ source }: SetFacts, members: readonly StreamsApplication[]): ConsistencySet {
   const groups = members.map(({ id }) => id).sort()
   const topics = new Set(members.flatMap(topicsOf))
@@ -89,8 +92,7 @@ function setOf({ source }: SetFacts, members: readonly StreamsApplication[]): Co
   const prefixes = members
     .flatMap(({ id, internal }) => (internal.length > 0 ? `${id}-` : []))
     .filter(prefix => !foreign.some(name => name.startsWith(prefix)))
-  const names = [...topics].filter(name => !prefixes.some(prefix => name.startsWith(prefix)))
-  return { name: groups[0] ?? '', topics: [...names.sort(), ...prefixes.map(prefix => `${prefix}*`)], groups }
+  return { name: groups[0] ?? '', topics: [...[...topics].sort(), ...prefixes.map(prefix => `${prefix}*`)], groups }
 }
 
 /** Adds the sets as a comment to a links file, which must end with the link's configs. */

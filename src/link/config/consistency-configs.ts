@@ -34,7 +34,7 @@ export const setsRow: ConfigRow<string> = {
 
 export const isPrefix = (pattern: string): boolean => pattern.endsWith('*')
 
-const matches = (pattern: string, topic: string): boolean =>
+export const matches = (pattern: string, topic: string): boolean =>
   isPrefix(pattern) ? topic.startsWith(pattern.slice(0, -1)) : topic === pattern
 
 export const selectsTopic = ({ topics }: ConsistencySet, sourceTopic: string): boolean =>

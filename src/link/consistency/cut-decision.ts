@@ -1,10 +1,8 @@
 /** Decides once for a whole set whether its failover ends at the cut, or falls back. */
 import { mapAll } from '../../core/bounded-work.ts'
 import { sleep } from '../../core/clock.ts'
-import { listed } from '../../core/listed.ts'
-import { linkError } from '../api/errors.ts'
 import type { ReadableLog } from '../ports/index.ts'
-import { cutOfMirror, mirrorsInCut, topicInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { cutStateRecord } from '../state/records/record-codec.ts'
@@ -30,27 +28,12 @@ export type DecisionParts = Pick<
   runtime(linkId: MirrorRecord['linkId']): { readonly sets: LinkSets } | undefined
 }
 
-export const AS_REQUESTED = 'the request has asked for the latest offsets'
-const FALLBACK_OPTION = '--use-latest-offsets (use_latest_offsets)'
+export const AS_REQUESTED = 'the request used --use-latest-offsets'
+export const FALLBACK_OPTION = '--use-latest-offsets (use_latest_offsets)'
 
 /** How long a decision waits for the Kafka brokers to have the cut. Until then, the loss of a node would tear it. */
 const REPLICATION_MS = 5000
 const POLL_MS = 50
-
-/** Throws MIRROR_CANNOT_STOP for a request that leaves out other topics of a cut. */
-export function assertWholeSet({ desired }: DecisionParts, record: MirrorRecord, topics: readonly string[]): void {
-  const cut = cutOfMirror(desired, record)
-  if (cut?.phase !== 'cut' || record.stopping) return
-  const named = new Set(topics)
-  const missing = mirrorsInCut(desired, cut).flatMap(({ record: { mirrorTopic, stopping } }) =>
-    named.has(mirrorTopic) || stopping ? [] : mirrorTopic,
-  )
-  if (missing.length === 0) return
-  const reason =
-    `it belongs to the consistency set "${cut.set}", which fails over as a whole. Also name ${listed(missing)}, ` +
-    `or give up the consistent cut with ${FALLBACK_OPTION}`
-  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
-}
 
 /**
  * Resolves to the durable decision on the mirror's set, or to undefined if it is in none. `fallback` is a reason to

@@ -6,14 +6,14 @@ import { linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
 import { Outlines } from './outlines.ts'
 
-const alter = (fixture, configs) =>
+const alter = (fixture: SetFixture, configs: Record<string, string>) =>
   fixture.engine.alterLinkConfigs(
     'west',
     Object.entries(configs).map(([name, value]) => ({ name, operation: 'SET', value })),
     { validateOnly: false },
   )
 
-const act = (fixture, action, names) =>
+const act = (fixture: SetFixture, action: 'pause' | 'promote', names: string[]) =>
   fixture.engine.alterMirrors('west', action, { selection: { names }, validateOnly: false })
 
 describe('a consistency set whose mirrors lack records', () => {
@@ -29,10 +29,10 @@ describe('a consistency set whose mirrors lack records', () => {
     fixture.work(10)
     await fixture.pass(12)
     assert.equal(fixture.set.state, 'NO_CUT')
-    assert.match(fixture.set.reason, /^invoices-0 begins at offset 11, but its source begins at 0\./)
+    assert.match(fixture.set.reason ?? '', /^invoices-0 begins at offset 11, but its source begins at 0\./)
     const rows = await fixture.failOver()
     assert.deepEqual(
-      rows.map(({ consistency }) => consistency.isConsistent),
+      rows.map(({ consistency }) => consistency?.isConsistent),
       [false, false],
     )
   })
@@ -43,12 +43,14 @@ describe('a consistency set whose mirrors lack records', () => {
     fixture.writer.write(ORDERS, 5)
     await fixture.pass(6)
     assert.equal(fixture.set.state, 'CONSISTENT')
-    fixture.cluster.topicNamed('orders').logs[0].logStartOffset = 15
+    const log = fixture.cluster.topicNamed('orders')?.logs[0]
+    assert.ok(log)
+    log.logStartOffset = 15
     await fixture.pass(2)
     assert.equal(fixture.set.state, 'NO_CUT')
-    assert.match(fixture.set.reason, /^orders-0 has deleted offsets 10 to 14, which a group has yet to read/)
+    assert.match(fixture.set.reason ?? '', /^orders-0 has deleted offsets 10 to 14, which a group has yet to read/)
     const [preview] = await fixture.failOver({ validateOnly: true })
-    assert.equal(preview.consistency.reason, fixture.set.reason)
+    assert.equal(preview?.consistency?.reason, fixture.set.reason)
 
     fixture.source.failure = undefined
     fixture.work(1)
@@ -66,7 +68,7 @@ describe('a consistency set whose mirrors lack records', () => {
     await act(fixture, 'promote', ['orders'])
     await fixture.pass(20)
     assert.equal(fixture.engine.describeMirror('west', 'orders').status, 'PENDING_STOPPED')
-    assert.ok(fixture.ends('logStartOffset')[0] <= 10)
+    assert.deepEqual(fixture.ends('logStartOffset'), [0, 0])
   })
 })
 
@@ -105,7 +107,7 @@ describe('the hold of a consistency set', () => {
     fixture.work(1)
     await fixture.pass(6)
     assert.equal(fixture.set.state, 'NO_CUT')
-    assert.match(fixture.set.reason, /took half of lockstep\.log\.local\.max\.bytes.*orders is paused/)
+    assert.match(fixture.set.reason ?? '', /took half of lockstep\.log\.local\.max\.bytes.*orders is paused/)
     assert.equal(fixture.ends('visibleEnd')[1], fixture.writer.log(INVOICES).highWatermark)
   })
 })

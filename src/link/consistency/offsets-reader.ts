@@ -5,7 +5,7 @@
 import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import type { PartitionEnd } from '../../core/cluster-metadata.ts'
-import type { BatchHeader } from '../../protocol/batches/batch-header.ts'
+import { type BatchHeader, isTransactional } from '../../protocol/batches/batch-header.ts'
 import { batchesIn, completeBytes } from '../../protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../protocol/batches/records-of.ts'
 import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
@@ -134,6 +134,11 @@ export class OffsetsReader {
       const logs = logsOf(topic)
       const log = logs?.[partition]
       if (log !== undefined) {
+        if (value && !isTransactional(header))
+          throw new SetUnfit(
+            `the group ${JSON.stringify(group)} commits offsets outside transactions, so it would repeat records. ` +
+              'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set',
+          )
         const { offset = -1n, metadata = '' } = value ? decodeRecordValue(OffsetCommitValue, value).value : {}
         const known = offset < 0n ? undefined : Math.min(Number(offset), Number.MAX_SAFE_INTEGER)
         commits.push({ group, log, offset: known, metadata, at })

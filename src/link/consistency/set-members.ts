@@ -3,7 +3,7 @@ import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import {
   type ConsistencySet,
-  isPrefix,
+  matches,
   selectsTopic,
   setsOf,
   unsyncedGroupProblem,
@@ -27,16 +27,17 @@ export const setOfMirror = (desired: DesiredState, record: MirrorRecord): Consis
 export const unmirroredProblem = (topics: readonly string[]): string =>
   `the link does not mirror these source topics of the set: ${listed(topics)}. Mirror them, or remove them from the set`
 
-export function membersOf(desired: DesiredState, linkId: Uuid, set: ConsistencySet): SetMembers {
+/** The search finds the source topics that match a prefix and have no mirror. */
+export function membersOf(
+  desired: DesiredState,
+  linkId: Uuid,
+  set: ConsistencySet,
+  properties: ReadonlyMap<string, string> = desired.link(linkId)?.configs ?? new Map(),
+): SetMembers {
   const selected = desired.mirrorsOf(linkId).filter(({ sourceTopic }) => selectsTopic(set, sourceTopic))
   const mirrors = selected.filter(canBeCut).sort((a, b) => (a.mirrorTopic < b.mirrorTopic ? -1 : 1))
-  const named = [...set.topics.filter(topic => !isPrefix(topic)), ...selected.map(({ sourceTopic }) => sourceTopic)]
-  const mirrored = new Set(mirrors.map(({ sourceTopic }) => sourceTopic))
-  const missing = [...new Set(named)].filter(topic => !mirrored.has(topic))
-  const problem =
-    missing.length > 0
-      ? unmirroredProblem(missing)
-      : unsyncedGroupProblem(desired.link(linkId)?.configs ?? new Map(), set)
+  const missing = set.topics.filter(pattern => !mirrors.some(({ sourceTopic }) => matches(pattern, sourceTopic)))
+  const problem = missing.length > 0 ? unmirroredProblem(missing) : unsyncedGroupProblem(properties, set)
   return { linkId, set, mirrors, problem }
 }
 

@@ -125,6 +125,11 @@ export class SetTracker {
       await this.#store(stored, found)
       return this.#compare(search, found, all)
     }
+    const absent = found.groups.find(({ offsets }) => offsets.length === 0)
+    if (absent) {
+      this.reason = `the group ${JSON.stringify(absent.group)} has no offsets in the set's topics. Check its name, or start its application`
+      return
+    }
     const ageMs = clock.nowMs() - found.timeMs
     if (ageMs > Math.min(FIRST_CUT_AGE_MS_MAX, link.configs.must(HOLD_KEY))) {
       this.reason = `the mirrors are ${durationText(ageMs)} behind the source. Let them catch up`

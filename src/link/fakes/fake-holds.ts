@@ -16,6 +16,7 @@ export class FakeHolds {
   isSupported = true
   /** `lockstep.log.local.max.bytes` of the nodes that start from now on. */
   bytesMax: number | undefined
+  exportProblem: string | undefined
   /** By path. */
   readonly exports = new Map<string, ExportedTail & { readonly batches: Buffer }>()
   readonly #topics: Topics
@@ -54,6 +55,9 @@ export class FakeHolds {
       `exports/${timeMs}/${topic}/${partition}-${baseOffset}`
     return {
       pathOf,
+      assertWritable: async () => {
+        if (this.exportProblem !== undefined) throw new Error(this.exportProblem)
+      },
       create: async tail => {
         const parts: Buffer[] = []
         const store = () => void this.exports.set(pathOf(tail), { ...tail, batches: Buffer.concat(parts) })

@@ -13,6 +13,8 @@ export interface TailExports {
   pathOf(tail: ExportedTail): string
   /** Creates a file for unchanged record batches. It replaces an existing file when it is closed. */
   create(tail: ExportedTail): Promise<TailExport>
+  /** Rejects if no export could be created. Changes nothing. */
+  assertWritable?(): Promise<void>
 }
 
 export interface TailExport {

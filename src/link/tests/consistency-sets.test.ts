@@ -137,6 +137,10 @@ const unfit: Record<string, readonly [(fixture: SetFixture) => void, RegExp]> = 
     },
     /producer 9 writes to orders-0 with transaction version 1/,
   ],
+  'a commit outside a transaction': [
+    ({ writer }) => writer.write(offsetsPlace('billing'), [{ group: 'billing', ...ORDERS, offset: 10 }]),
+    /"billing" commits offsets outside transactions/,
+  ],
   'a commit for a topic outside the set': [
     ({ writer }) =>
       writer.write(offsetsPlace('billing'), [{ group: 'billing', topic: 'rates', partition: 0, offset: 1 }]),
@@ -207,6 +211,46 @@ test('after an offset gap, the cut waits for the open transactions, whose marker
   fixture.writer.mark(ORDERS, 'commit', { id: 9, epoch: 1 })
   await fixture.pass(5)
   deepEqual(fixture.ends('visibleEnd'), [17, 17])
+  await fixture.engine.stop()
+})
+
+test('a set has no cut with a misspelled group, or with a prefix that matches nothing', async () => {
+  const fixture = await SetFixture.start()
+  await alter(fixture, withSet(['orders', 'invoices'], ['biling']))
+  await run(fixture, 10)
+  assertNoCut(fixture, /^the group "biling" has no offsets in the set's topics/)
+  await alter(fixture, withSet(['orders', 'invoices.*']))
+  await run(fixture, 10)
+  assertNoCut(fixture, /does not mirror these source topics of the set: invoices\.\*\./)
+  await fixture.engine.stop()
+})
+
+test('a prefix needs the topic of a stopped mirror only while the source has it', async () => {
+  const fixture = await SetFixture.start(withSet(['orders', 'in*']))
+  await fixture.mirror('internal-log')
+  await run(fixture, 10)
+  const selection = { names: ['internal-log'] }
+  await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false, useLatestOffsets: true })
+  await run(fixture, 10)
+  assertNoCut(fixture, /does not mirror these source topics of the set: internal-log\./)
+  fixture.source.topics.delete('internal-log')
+  await run(fixture, 75)
+  deepEqual([fixture.set.state, fixture.set.topics], ['CONSISTENT', ['invoices', 'orders']])
+  await fixture.engine.stop()
+})
+
+test('a change that gives up a cut warns, and is refused while the source is down', async () => {
+  const fixture = await SetFixture.start()
+  const changes = [{ [SETS_KEY]: '' }, withSet(['orders']), { 'consumer.offset.sync.enable': 'false' }]
+  fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+  await fixture.pass(65)
+  for (const change of changes) await rejects(alter(fixture, change), /would lose the cut of "shop" with this change/)
+  deepEqual((await alter(fixture, withSet(['invoices', 'ord*']))).warnings, [])
+  await fixture.pass(3)
+  equal(fixture.set.state, 'CONSISTENT')
+  fixture.source.failure = undefined
+  await fixture.pass(65)
+  match(textsOf((await alter(fixture, { [SETS_KEY]: '' })).warnings).join(), /gives up the cut of "shop"/)
   await fixture.engine.stop()
 })
 

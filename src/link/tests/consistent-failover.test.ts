@@ -108,6 +108,17 @@ test('a failover that cannot export waits, and names the way out', async () => {
   await fixture.engine.stop()
 })
 
+test('a failover and its dry run are refused if the export directory is not writable', async () => {
+  const fixture = await interrupted()
+  fixture.cluster.holds.exportProblem = 'read-only file system'
+  for (const validateOnly of [true, false])
+    for (const row of await fixture.failOver({ validateOnly }))
+      match(row.errorMessage ?? '', /read-only file system\. Make lockstep\.export\.directory writable/)
+  fixture.cluster.holds.exportProblem = undefined
+  deepEqual(verdicts(await fixture.failOver()), [true, true])
+  await fixture.engine.stop()
+})
+
 test('a failover falls back if the cut is torn', async () => {
   const fixture = await interrupted()
   await fixture.start()
@@ -158,7 +169,9 @@ test('a promote drops nothing, and moves the group to the end', async () => {
 
 test('a set loses its cut when one of its topics is promoted', async () => {
   const fixture = await SetFixture.start()
-  await fixture.engine.alterMirrors('west', 'promote', { selection: { names: ['invoices'] }, validateOnly: false })
+  const request = { selection: { names: ['invoices'] }, validateOnly: false }
+  const [row] = await fixture.engine.alterMirrors('west', 'promote', request)
+  match(JSON.stringify(row?.warnings), /CUT_GIVEN_UP.*loses its cut, because the request leaves out orders/)
   await fixture.pass(10)
   fixture.writer.write(ORDERS, 2)
   await fixture.pass(1)

@@ -9,6 +9,7 @@ import { isComparable } from '../../comparison/expected-records.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { logStartFollowsSource } from '../../config/topic-rules.ts'
+import { checkSetChanges } from '../../consistency/cut-guards.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -78,14 +79,15 @@ async function acceptOwnRetention(
 function decided(
   link: LinkRecord,
   changes: Changes,
-  { secrets, destination, desired }: Pick<OperationContext, 'secrets' | 'destination' | 'desired'>,
+  { secrets, destination, desired, runtime }: Pick<OperationContext, 'secrets' | 'destination' | 'desired' | 'runtime'>,
 ): Decided {
   if (link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link.name })
   const altered = alterConfigs(new LinkConfigs(link.configs), changes, secrets)
   assertSupported(destination, altered.configs)
   const ofForwarding = forwardingWarnings(destination, altered.configs, desired.mirrorsOf(link.linkId))
   const ofProperties = coded('LINK_PROPERTY', ...altered.warnings, ...checkSchemaChanges(link, altered.configs))
-  return { ...altered, warnings: [...ofProperties, ...coded('FORWARDING_RISK', ...ofForwarding)] }
+  const ofSets = checkSetChanges(desired, { ...link, configs: altered.configs.overrides }, runtime(link.linkId)?.health)
+  return { ...altered, warnings: [...ofProperties, ...ofSets, ...coded('FORWARDING_RISK', ...ofForwarding)] }
 }
 
 const isSame = (a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean =>

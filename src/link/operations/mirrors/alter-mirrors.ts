@@ -9,6 +9,7 @@ import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
+import { splitSetWarnings } from '../../consistency/cut-guards.ts'
 import { previewSets, recordedSets } from '../../consistency/cut-report.ts'
 import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
@@ -72,6 +73,7 @@ export async function alterMirrors(
   const fits = request.together ? work.assertAll?.(context, link.linkId, topics) : undefined
   // Each row reports this rejection.
   fits?.catch(() => {})
+  const ofSets = work.splitsSets ? splitSetWarnings(context.desired, link.linkId, topics) : []
   const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
   const guardGroups = groupGuard(context, link.linkId, { topics, together: request.together === true })
   // Only the response waits for these checks, never the action.
@@ -99,7 +101,7 @@ export async function alterMirrors(
   // A refusal already names the records that its mirror lacks.
   const refused = new Set(rows.flatMap(row => (row.errorCode === null ? [] : row.mirrorTopicName)))
   const findings = (await compared).filter(({ code, subject }) => code !== 'RECORDS_DIFFER' || !refused.has(subject))
-  const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...warningsOf(findings)]
+  const warnings = [...coded('TOPICS_LEFT_BEHIND', ...(await leftBehind)), ...ofSets, ...warningsOf(findings)]
   const ofMirrors = rows.map(row => {
     if (row.errorCode !== null) return row
     const reported = (reportOfAll ?? finalReport)?.(row) ?? row
@@ -139,6 +141,8 @@ interface ActionWork {
   readonly topicsMax?: number
   /** A pattern also selects the topics that are newer than the link's last poll. */
   readonly pollsTopics?: boolean
+  /** The action also takes a part of a consistency set. */
+  readonly splitsSets?: boolean
   /** Runs once for the whole request, before any topic is changed. */
   readonly prepare?: typeof prepareFailover
   /** Topics that a pattern can select although they are not mirrors. */
@@ -184,6 +188,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     prepare: async (...given) => ({ report: await schemasAtPromote(...given) }),
     ofAll: reportGroups,
     pollsTopics: true,
+    splitsSets: true,
     comparisonMs: COMPARISON_MS,
   },
   pause: { run: pauseMirror, preview: previewPause, needsNoController: true },
@@ -193,6 +198,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     preview: previewReverse,
     ofAll: reportGroups,
     pollsTopics: true,
+    splitsSets: true,
     comparisonMs: COMPARISON_MS,
     assertAll: assertAllReversible,
   },
@@ -201,6 +207,7 @@ const actions: Record<MirrorAction, ActionWork> = {
     preview: previewReverse,
     ofAll: reportGroups,
     pollsTopics: true,
+    splitsSets: true,
     comparisonMs: COMPARISON_MS,
     assertAll: assertAllReversible,
   },

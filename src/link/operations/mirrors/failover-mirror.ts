@@ -8,7 +8,8 @@ import { coded, type Warning, warned } from '../../../core/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
-import { AS_REQUESTED, assertWholeSet, cutRemedy, decideCut } from '../../consistency/cut-decision.ts'
+import { AS_REQUESTED, cutRemedy, decideCut } from '../../consistency/cut-decision.ts'
+import { assertCanEndAtCut } from '../../consistency/cut-guards.ts'
 import { uncheckedGapsWarning } from '../../mirror/gaps/gap-checkpoint.ts'
 import { type FinalLog, MirrorLogConflict, type MirrorLogState } from '../../ports/index.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
@@ -58,7 +59,8 @@ export async function failOverMirror(context: Context, id: MirrorId, options: Fa
   }
   // The deletion of a link has checked its mirrors before it was accepted.
   if (!options.alone && !options.acceptFillers) await assertStoppable(context, context.changes.current(id))
-  if (options.topics && !options.useLatestOffsets) assertWholeSet(context, context.changes.current(id), options.topics)
+  if (options.topics && !options.useLatestOffsets)
+    await assertCanEndAtCut(context, context.changes.current(id), options.topics)
   const takeOver = options.alone ? undefined : await awaitClosedSource(context, id)
   if (takeOver?.mayDiverge) context.incidents.count('fork')
   const notes = notesOf(context, id, takeOver)
@@ -178,7 +180,7 @@ export async function previewFailover(context: Context, id: MirrorId, options: F
     return { partitions: [], openTransactions: 0, warnings }
   }
   if (!options.acceptFillers) await assertStoppable(context, record)
-  if (options.topics && !options.useLatestOffsets) assertWholeSet(context, record, options.topics)
+  if (options.topics && !options.useLatestOffsets) await assertCanEndAtCut(context, record, options.topics)
   const takeOver = await awaitClosedSource(context, id, 0)
   const { partitions, warnings = [], losses, ...ends } = await previewLogs(context, record, options)
   const lost = [...losses].flatMap(([partition, { lostRange }]) => (lostRange ? partition : []))

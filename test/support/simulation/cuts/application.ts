@@ -93,7 +93,8 @@ export class Application {
   readonly #ownedTasks = new Set<Log>()
   #ids = 0
 
-  constructor(random: Random) {
+  /** A link refuses the plain commits of the archiver, but the finder takes them as it takes tombstones. */
+  constructor(random: Random, { allowsArchiver = true } = {}) {
     this.#random = random
     this.partitions = 1 + this.#below(3)
     const logsOf = (topic: string, length: number) => Array.from({ length }, (_, index) => new Log(topic, index))
@@ -103,8 +104,9 @@ export class Application {
     ]
     this.#logsByTopic = Map.groupBy(this.logs, ({ topic }) => topic)
     this.groupOf = { in: 'first', repartition: random() < 0.5 ? 'first' : 'second' }
-    this.groups = [...new Set(Object.values(this.groupOf)), 'archiver', 'peeker']
-    this.features = { rollovers: random() < 0.4, archiver: random() < 0.4, peeker: random() < 0.3 }
+    this.features = { rollovers: random() < 0.4, archiver: random() < 0.4 && allowsArchiver, peeker: random() < 0.3 }
+    const optional = (['archiver', 'peeker'] as const).filter(group => this.features[group])
+    this.groups = [...new Set(Object.values(this.groupOf)), ...optional]
     const several = (max: number, actor: () => Steps) => Array.from({ length: 1 + this.#below(max) }, actor)
     this.#actors = [
       ...several(3, () => this.#producer(transaction => this.#feed(transaction))),
