@@ -210,7 +210,7 @@ export const RUN_NODES: readonly CommandRow[] = [
   {
     path: 'tail produce',
     text: 'write the committed records of exports to the new primary, each record once; needs no node',
-    argument: '<file...>',
+    argument: '<file-or-directory...>',
     completes: ['files'],
     options: [
       ...CLUSTER_OPTIONS,
