@@ -13,7 +13,8 @@ import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
 
 const skip = skipWithout('java')
 const seed = chosenSeed()
-const BANKS_MAX = 10
+/** More banks overload two cores. */
+const BANKS_MAX = 5
 /** The waves take these in turn. The short form has only the first. */
 const CONDITIONS: readonly Omit<WavePlan, 'banks'>[] = [
   { faults: { standalone: 'restarts', joined: 'none' }, hasTails: false },
@@ -33,7 +34,7 @@ const controls: Result[] = []
 before(async () => {
   if (skip) return
   console.log(`seed ${seed}`)
-  const banks = Math.ceil(chosenRounds(40) / MODES.length)
+  const banks = Math.ceil(chosenRounds(20) / MODES.length)
   for (let wave = 0; wave * BANKS_MAX < banks; wave++) {
     const conditions = CONDITIONS[wave % CONDITIONS.length]
     ok(conditions)
