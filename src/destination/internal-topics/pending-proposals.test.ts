@@ -56,6 +56,25 @@ test('a proposal is done when all its records were replayed, whoever wrote them'
   await done
 })
 
+test('proposals share a request, and a request that hangs holds the later ones up for three seconds', async () => {
+  const clock = new ManualClock()
+  const requests: number[] = []
+  const append = (records: readonly StateRecord[]) => new Promise<void>(() => requests.push(records.length))
+  const options = { sender: 1002, signatures: signedWith(7), inbox: { append }, vacancy: unblocked, clock }
+  const pending = new PendingProposals(options)
+  const records = Array.from({ length: 100 }, (_, index) => record(`partition ${index}`))
+  const done = []
+  for (const each of records) {
+    done.push(pending.propose([each], 0, unblocked))
+    await clock.advance(10)
+  }
+  deepStrictEqual(requests, [1])
+  await clock.advance(2000)
+  deepStrictEqual(requests, [1, 99])
+  pending.replayed(records, 1)
+  await Promise.all(done)
+})
+
 test('it is sent again where nothing comes of it, and given up after a while with what was wrong', async () => {
   const { pending, sent, clock, state } = fixture()
   const given = rejects(pending.propose([record('a')], 0, unblocked), /is not responding/)
@@ -90,15 +109,17 @@ test('there is nobody to propose to, or this node itself is the coordinator by n
 })
 
 test('a proposal that the coordinator would refuse is not sent, and one in flight ends at once', async () => {
-  const { pending, sent } = fixture()
+  const { pending, sent, clock } = fixture()
   let reason: string | undefined
   const blocker = () => reason
   const stopping = rejects(pending.propose([record('a')], 0, blocker), /is stopping/)
   const written = pending.propose([record('b')], 0, blocker)
+  await clock.advance(0)
   reason = 'the mirror is stopping'
   pending.replayed([record('b'), record('mirror')], 1)
   await Promise.all([stopping, written])
   await rejects(pending.propose([record('c')], 2, blocker), /is stopping/)
+  await clock.advance(0)
   strictEqual(sent.length, 2)
 })
 

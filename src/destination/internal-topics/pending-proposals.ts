@@ -1,7 +1,9 @@
 /** Resends this node's proposals to the inbox until the replayed link state shows their outcome. */
-import { abortable } from '../../core/abort.ts'
+import { Batcher } from '../../core/batcher.ts'
+import { chunksOf } from '../../core/chunks.ts'
 import { type Clock, sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
+import { within } from '../../core/time-limit.ts'
 import { NotLinkCoordinator, type StateRecord } from '../../link/ports/index.ts'
 import { encodeProposal, type ProposalSignatures } from './proposal-codec.ts'
 
@@ -17,6 +19,8 @@ export interface PendingProposalsOptions {
 /** The resend interval. A new coordinator does not read proposals from before its election. */
 const AGAIN_MS = 3000
 const GIVE_UP_MS = 20_000
+/** Well below the default of `max.message.bytes`. */
+const BATCH_BYTES_MAX = 256 * 1024
 
 interface Pending {
   readonly decidedAt: number
@@ -31,6 +35,8 @@ interface Pending {
 export class PendingProposals {
   readonly #options: PendingProposalsOptions
   readonly #pending = new Set<Pending>()
+  /** A broker replicates one request of a connection at a time, and a new leader proposes for all its partitions. */
+  readonly #sends = new Batcher<Buffer, undefined>(values => this.#send(values), { serial: true })
 
   constructor(options: PendingProposalsOptions) {
     this.#options = options
@@ -88,19 +94,29 @@ export class PendingProposals {
   }
 
   async #sendUntilSettled(pending: Pending, untilMs: number): Promise<void> {
-    const { inbox, sender, signatures, clock } = this.#options
+    const { sender, signatures, clock } = this.#options
     const { decidedAt, records, settled } = pending
     const value = encodeProposal({ sender, decidedAt, records }, signatures)
     let transientError = 'the link coordinator is not responding'
     while (!settled.signal.aborted) {
       try {
-        await abortable(inbox.append([{ key: Buffer.from(String(sender)), value }]), settled.signal)
+        await this.#sends.call(value, settled.signal)
       } catch (error) {
         transientError = messageOf(error)
       }
       await sleep(clock, AGAIN_MS, settled.signal)
       if (!settled.signal.aborted && clock.monotonicMs() >= untilMs) throw new Error(transientError)
     }
+  }
+
+  /** A leader that hangs must not hold up the proposals for its successor. */
+  async #send(values: readonly Buffer[]): Promise<undefined[]> {
+    const { inbox, sender, clock } = this.#options
+    const key = Buffer.from(String(sender))
+    const chunks = chunksOf(values, { sizeMax: BATCH_BYTES_MAX, sizeOf: ({ length }) => length })
+    const appended = Promise.all(chunks.map(chunk => inbox.append(chunk.map(value => ({ key, value })))))
+    await within(appended, clock, AGAIN_MS, () => "the leader of the link coordinator's inbox is not responding")
+    return values.map(() => undefined)
   }
 }
 
