@@ -96,7 +96,7 @@ export class CutSearch {
     for (const [log, { isContinued, batches }] of outlines.entries()) {
       if (this.hasBegun && !isContinued)
         throw new SearchInterrupted(
-          `${this.#nameOf(log)} has a new leader, or the source had compacted or deleted its records before they were fetched`,
+          `${this.#nameOf(log)} has a new leader, a node was unresponsive, or the source had compacted or deleted its records before they were fetched`,
         )
       for (const batch of batches)
         if (!this.#finder.add(log, batch)) throw oldProducerError(batch[3], this.#nameOf(log))

@@ -30,7 +30,7 @@ export interface LinkWithSets {
   mirror(mirrorTopic: string): MirrorTopic | undefined
 }
 
-/** A cut is three to four rounds old. */
+/** A cut is three to five rounds old. */
 const ROUND_MS = { busy: 300, idle: 1000, min: 20, off: 60_000 }
 const STALLED_MS = 30_000
 /** An older comparison of the logs with the cut counts as unknown. */
