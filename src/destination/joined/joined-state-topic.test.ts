@@ -153,6 +153,7 @@ test('a proposal ends when this node loses the leadership of its partition', asy
   await open()
   moveOrders(1)
   const proposed = topic.propose([record('a')], leads => (leads(fakeId('orders'), 0) ? undefined : 'not the leader'))
+  await new Promise(resolve => setImmediate(resolve))
   strictEqual(sent.length, 1)
   moveOrders(2)
   await rejects(proposed, /not the leader/)

@@ -276,7 +276,7 @@ test('any node writes the store, which the engine does not see', async t => {
   const keys = Array.from({ length: 1200 }, (_, index) => `producer/${index}`)
   second.process.sent.length = 0
   await bench.settled(Promise.all(keys.map(key => second.store.put(key, Buffer.alloc(100, key)))))
-  equal(second.process.sent.filter(key => key === ProduceApi.key).length, 6)
+  equal(second.process.sent.filter(key => key === ProduceApi.key).length, 1)
   await bench.settled(first.store.put('producer/0', null))
   const restarted = await bench.open(3)
   deepEqual(restarted.store.keys('producer/'), keys.slice(1))
