@@ -16,7 +16,7 @@ import { mirrorsInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
-import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { FOREIGN_STATES, type GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { taskErrorOf } from '../tasks/sync-task.ts'
 import { Outlines } from './outlines.ts'
 import { covers, isDecided, membersOf, type SetMembers } from './set-members.ts'
@@ -35,8 +35,6 @@ const ROUND_MS = { busy: 300, idle: 1000, min: 20, off: 60_000 }
 const STALLED_MS = 30_000
 /** An older comparison of the logs with the cut counts as unknown. */
 const CHECKED_MS = 10_000
-/** In these states, a failover leaves a group's offsets alone. */
-const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
 
 export class LinkSets {
   readonly outlines: Outlines

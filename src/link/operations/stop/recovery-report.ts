@@ -15,6 +15,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
+import { FOREIGN_STATES } from '../../tasks/groups/group-sync-states.ts'
 import { placeText } from '../../tasks/groups/plan-group.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { isFollowedProgress } from '../../tasks/recovery/recovery-points.ts'
@@ -33,9 +34,6 @@ type Resumption = (offset: SyncedOffset, record: MirrorRecord) => number | undef
 
 /** The report names the groups whose coordinator has not responded by then. */
 const READ_MS = 3000
-
-/** In these states, the link does not set where the group resumes. */
-const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
 
 /** The result takes a row that already lists its groups. It leaves out the offsets that a consistent cut sets. */
 export async function reportRecovery(

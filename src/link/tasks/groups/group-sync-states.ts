@@ -13,6 +13,9 @@ import { GroupConfigsSync } from './group-configs-sync.ts'
 import type { GroupKind } from './group-kinds.ts'
 import { placeText, type Rewind, type SourceCommit } from './plan-group.ts'
 
+/** In these states, the link does not set where the group resumes. */
+export const FOREIGN_STATES: ReadonlySet<string> = new Set(['CONFLICT', 'IN_USE', 'OTHER_TYPE'])
+
 export interface GroupOffsetStatus {
   /** The group's id here. */
   readonly group: string
