@@ -91,7 +91,9 @@ each(allLogs, 'aborts an open transaction once', async log => {
 each(nodeLogs, 'keeps mirrored records when it is reclaimed, and moves its end over an offset gap', async log => {
   await log.reclaim()
   const { logStartOffset, logEndOffset } = await log.startAt(100)
-  deepEqual([logStartOffset, logEndOffset, (await log.lastBatch())?.lastOffset], [0, 100, 4])
+  // No client reads the fake, so it has no marker at the end of the gap.
+  const lastOffset = log instanceof FakeMirrorLog ? 4 : 99
+  deepEqual([logStartOffset, logEndOffset, (await log.lastBatch())?.lastOffset], [0, 100, lastOffset])
 })
 
 each(nodeLogs, 'resets a producer with one marker', async log => {

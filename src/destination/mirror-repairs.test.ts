@@ -102,7 +102,7 @@ test('retention that overtook the mirror leaves a hole up to the batch in which 
   source.append(batchAt(100, 8), batchAt(108, 2))
   source.logStartOffset = 103
   await mirrorAll(5)
-  deepEqual(await held(), ['0-4', '100-107', '108-109'])
+  deepEqual(await held(), ['0-4', '99-99', '100-107', '108-109'])
   equal(engine.incidentCounts().get('out_of_range'), 1)
   await stop()
 })

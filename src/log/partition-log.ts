@@ -303,7 +303,7 @@ export class PartitionLog {
 
   /**
    * Moves the log end forward, leaving a hole, durably; a log without batches begins there instead. Does nothing below
-   * the end.
+   * the end. No consumer can reach such an end, so it serves only to test the logs that earlier releases have left.
    */
   extendTo(offset: number): Promise<void> {
     return this.#writer.change(() => growTo(this.#parts, offset))

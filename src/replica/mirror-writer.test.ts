@@ -100,7 +100,7 @@ test('an empty mirror begins anywhere, also inside a batch', async () => {
   await bench.close()
 })
 
-test('a mirror that is not empty is extended over a hole', async () => {
+test('consumers can pass a skipped range, because a marker ends it', async () => {
   const { bench, mirror, append, offsets } = await openMirror()
   await append(batchAt(0))
   deepStrictEqual(await mirror.startAt(50), {
@@ -113,8 +113,7 @@ test('a mirror that is not empty is extended over a hole', async () => {
     cleanedOffset: 0,
   })
   await append(batchAt(50))
-  deepStrictEqual(await offsets(0), [0])
-  deepStrictEqual(await offsets(1), [50])
+  deepStrictEqual(await offsets(0), [0, 49, 50])
   await bench.close()
 })
 
@@ -133,16 +132,17 @@ test('followers can pass a skipped range, because a marker for an unused produce
   await bench.close()
 })
 
-test('a truncation leaves no offset gap at the end of a log that has followers', async () => {
-  const { bench, partition, mirror, append } = await openMirror()
-  await append(Buffer.concat([batchAt(3), batchAt(40), batchAt(90), batchAt(91)]))
-  await partition.lead(assignmentOf({ leaderEpoch: EPOCH + 1, replicas: [1, 2], isr: [1, 2] }))
-  const ends = []
-  for (const recordedOffset of [91, 90, 20, 3])
-    ends.push((await mirror.truncate(recordedOffset, { reason: 'restore', recordedOffset })).logEndOffset)
-  deepStrictEqual(ends, [91, 41, 4, 0])
-  await bench.close()
-})
+for (const replicas of [[1], [1, 2]])
+  test(`a truncation leaves no offset gap at the end of a log on the replicas ${replicas}`, async () => {
+    const { bench, partition, mirror, append } = await openMirror()
+    await append(Buffer.concat([batchAt(3), batchAt(40), batchAt(90), batchAt(91)]))
+    await partition.lead(assignmentOf({ leaderEpoch: EPOCH + 1, replicas, isr: replicas }))
+    const ends = []
+    for (const recordedOffset of [91, 90, 20, 3])
+      ends.push((await mirror.truncate(recordedOffset, { reason: 'restore', recordedOffset })).logEndOffset)
+    deepStrictEqual(ends, [91, 41, 4, 0])
+    await bench.close()
+  })
 
 test('the log start follows, never above the high watermark and never back', async () => {
   const { bench, mirror, append } = await openMirror()

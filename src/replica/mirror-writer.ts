@@ -110,8 +110,8 @@ export class MirrorWriter {
   }
 
   /**
-   * Makes an empty log start at `offset`. Otherwise advances the log end to it, which leaves an offset gap. A follower
-   * passes a gap only with the batch after it, so a log with followers gets a marker at the last offset of the gap.
+   * Makes an empty log start at `offset`. Otherwise advances the log end to it, which leaves an offset gap. Consumers
+   * and followers pass a gap only with the batch after it, so the last offset of the gap gets a marker.
    */
   async startAt(offset: number): Promise<MirrorState> {
     const { log } = this.#partition
@@ -119,13 +119,9 @@ export class MirrorWriter {
     // A restart forgets the producers.
     if (!isEmpty()) await this.completeProducers()
     return await this.#write(async () => {
-      const { assignment } = this.#partition
       if (isEmpty()) {
         await restartEmpty(this.#partition, offset)
         this.#partition.truncated()
-      } else if (assignment.replicas.length === 1) {
-        await log.extendTo(offset)
-        this.#partition.appended(0)
       } else if (offset > log.logEndOffset) await this.#appendResets([this.#unusedProducerId()], offset - 1)
     })
   }
@@ -147,9 +143,9 @@ export class MirrorWriter {
   }
 
   /**
-   * Truncates the log to `wanted`, or to the start of the batch that contains it. With followers, an offset gap before
-   * that goes too. Rejects with LogError 'conflict' if followers could not detect the truncation. The caller must then
-   * start a new leader epoch.
+   * Truncates the log to `wanted`, or to the start of the batch that contains it. An offset gap before that goes too.
+   * Rejects with LogError 'conflict' if followers could not detect the truncation. The caller must then start a new
+   * leader epoch.
    */
   async truncate(wanted: number, evidence: TruncationEvidence): Promise<MirrorState> {
     // A broker's log ends with a whole batch, and no broker may be in sync to confirm that.
@@ -233,15 +229,11 @@ export class MirrorWriter {
     return this.#reportingFailure(() => this.#partition.log.flush())
   }
 
-  /**
-   * A follower that ends before an offset gap at the end of the log could never join the ISR. A log without followers
-   * finds the start of a batch itself, unless it has dropped that batch.
-   */
+  /** With an offset gap at the end of the log, no consumer could reach that end, and no follower could join the ISR. */
   async #endOfBatchesBelow(offset: number): Promise<number> {
-    const { log, whole, assignment } = this.#partition
+    const { log, whole } = this.#partition
     const { logStartOffset: startOffset, logEndOffset } = log
-    const isAlone = assignment.replicas.length === 1 && !log.tail.isPartial
-    if (isAlone || offset <= startOffset || offset >= logEndOffset) return offset
+    if (offset <= startOffset || offset >= logEndOffset) return offset
     const last = await lastBatchIn(whole, { startOffset, endOffset: offset })
     return last ? last.lastOffset + 1 : startOffset
   }

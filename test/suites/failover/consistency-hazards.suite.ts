@@ -6,6 +6,7 @@
 import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { truncate } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
+import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import { runTool } from '../../support/child-process.ts'
 import {
   type BankOptions,
@@ -249,6 +250,26 @@ for (const mode of modes) {
     })
     await bank.assertBooks(2)
     await bank.failOverAt(2)
+  })
+
+  // The recovery point keeps the records below the offset gap. A consumer passes a gap only with the batch after it.
+  test(`${mode}: a purge overtakes a mirror without a set, and consumers still reach its end`, { skip }, async () => {
+    const bank = await open('gap', mode, { link: { 'mirror.consistency.sets': '' } })
+    const { inputs, site } = bank
+    await bank.assertResumesAt(2)
+    await eventually(async () => {
+      const link = (await site.node.rest.call('GET', `/links/${bank.name}`)) as LinkData
+      ok(link.recovery_point?.time_ms)
+    }, POLL)
+    await bank.link.must('pause', [inputs])
+    await bank.pauseCredits()
+    await bank.transfer(1)
+    await source.produce(inputs, { generate: { count: 10 } })
+    await source.deleteRecords(inputs, { 0: 30 })
+    await bank.link.must('resume', [inputs])
+    await eventually(async () => deepStrictEqual(await endsOf(site.side, inputs), [30]), POLL)
+    await bank.failOver()
+    strictEqual((await valuesIn(site.side, inputs, 'read_committed'))?.at(-1), '19')
   })
 
   test(`${mode}: a promote waits for the cut, and drops nothing`, { skip }, async () => {

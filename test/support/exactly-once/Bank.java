@@ -64,7 +64,10 @@ record Bank(String bootstrap, String name) {
         List<ConsumerRecord<String, String>> records = new ArrayList<>();
         try (var consumer = consumer(isolation, topics)) {
             for (long start = System.nanoTime(); !ends.isEmpty(); ) {
-                if (System.nanoTime() - start > DEADLINE_NANOS) throw new IllegalStateException("a consumer cannot reach " + ends);
+                if (System.nanoTime() - start > DEADLINE_NANOS)
+                    throw new IllegalStateException("a " + isolation + " consumer of " + bootstrap + " cannot reach " + ends
+                        + " from " + ends.keySet().stream().map(consumer::position).toList()
+                        + ". It may read up to " + consumer.endOffsets(ends.keySet()));
                 consumer.poll(Duration.ofMillis(50)).forEach(records::add);
                 ends.entrySet().removeIf(end -> consumer.position(end.getKey()) >= end.getValue());
             }
