@@ -32,7 +32,10 @@ export class ProducerState {
   readonly #entries = new Map<bigint, ProducerEntry>()
   /** By producer, in the order of their first offsets. */
   #open = new Map<bigint, ProducerEntry>()
-  /** Ended transactions whose marker may still be above the high watermark. */
+  /**
+   * Ended transactions whose marker may still be above the high watermark, without those that lie inside another one.
+   * Both offsets therefore ascend. A log that is held back can have minutes of them, so no append may scan them all.
+   */
   #completed: CompletedTransaction[] = []
   /** The entry of the largest producer id; kept, and stored, even after it expired. */
   #largest: ProducerEntry | undefined
@@ -68,11 +71,9 @@ export class ProducerState {
    * the high watermark, else the high watermark.
    */
   lastStableOffset(highWatermark: number): number {
-    let stable = Math.min(highWatermark, this.#firstOpenOffset())
-    if (this.#completed.length === 0) return stable
-    this.#completed = this.#completed.filter(transaction => transaction.lastOffset >= highWatermark)
-    for (const { firstOffset } of this.#completed) stable = Math.min(stable, firstOffset)
-    return stable
+    if ((this.#completed[0]?.lastOffset ?? highWatermark) < highWatermark)
+      this.#completed = this.#completed.filter(transaction => transaction.lastOffset >= highWatermark)
+    return Math.min(highWatermark, this.#firstOpenOffset(), this.#completed[0]?.firstOffset ?? highWatermark)
   }
 
   /** Takes over one appended batch (control batches whole); answers the transaction that it aborted, for the index. */
@@ -188,6 +189,7 @@ export class ProducerState {
     if (firstOffset < 0) return undefined
     this.#open.delete(entry.producerId)
     const lastOffset = cursor.lastOffset
+    while ((this.#completed.at(-1)?.firstOffset ?? -1) >= firstOffset) this.#completed.pop()
     this.#completed.push({ firstOffset, lastOffset })
     if (marker.type === 'commit') return undefined
     const lastStableOffset = Math.min(this.#firstOpenOffset(), lastOffset + 1)

@@ -46,12 +46,14 @@ export class HeldTopics {
 
   /** Replaces all holds. */
   set(holds: ReadonlyMap<Uuid, TopicHold>): void {
-    const before = this.#holds ?? this.#stored
+    const known = this.#holds
+    const before = known ?? this.#stored
+    const hasChanged = (topicId: Uuid): boolean =>
+      known ? known.get(topicId) !== holds.get(topicId) : before.has(topicId) || holds.has(topicId)
     this.#holds = holds
     if (before.size + holds.size > 0)
       for (const partition of this.#options.partitions())
-        if (before.has(partition.topicId) || holds.has(partition.topicId))
-          partition.holdBack(this.of(partition.topicId, partition.index))
+        if (hasChanged(partition.topicId)) partition.holdBack(this.of(partition.topicId, partition.index))
     this.#save()
   }
 
