@@ -5,7 +5,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { coded, type Warning } from '../../core/warnings.ts'
 import { linkError } from '../api/errors.ts'
 import { SETS_KEY, setsOf } from '../config/consistency-configs.ts'
-import { cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
+import { canBeCut, cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { LinkHealth } from '../state/link-health.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
@@ -13,7 +13,7 @@ import type { LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { FALLBACK_OPTION } from './cut-decision.ts'
-import { covers, membersOf } from './set-members.ts'
+import { covers, membersOf, setOfMirror } from './set-members.ts'
 
 const validCuts = (desired: DesiredState, linkId: Uuid): CutRecord[] =>
   desired.cutsOf(linkId).filter(({ phase }) => phase === 'cut')
@@ -47,6 +47,16 @@ export async function assertCanEndAtCut(
           'Make lockstep.export.directory writable on the link coordinator',
       ),
     )
+}
+
+/** The topics of each set among these. They must stop together, because the first one to stop ends the cut. */
+export function unitsOfSets(desired: DesiredState, linkId: Uuid, topics: readonly string[]): string[][] {
+  const bySet = Map.groupBy(topics, topic => {
+    const record = desired.mirror(linkId, topic)
+    return record && canBeCut(record) ? setOfMirror(desired, record) : undefined
+  })
+  bySet.delete(undefined)
+  return [...bySet.values()]
 }
 
 /** For a promote or a reverse of these topics. */

@@ -9,7 +9,7 @@ import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
-import { splitSetWarnings } from '../../consistency/cut-guards.ts'
+import { splitSetWarnings, unitsOfSets } from '../../consistency/cut-guards.ts'
 import { previewSets, recordedSets } from '../../consistency/cut-report.ts'
 import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
@@ -70,28 +70,29 @@ export async function alterMirrors(
   const isByPattern = 'pattern' in selection
   const polled = isByPattern && work.pollsTopics ? await leftBehindByPromote(context, link, request) : []
   const topics = selectedTopics(context, link, { selection, more })
-  const fits = request.together ? work.assertAll?.(context, link.linkId, topics) : undefined
-  // Each row reports this rejection.
-  fits?.catch(() => {})
+  const unit = unitOf(context, link, work, { topics, together: request.together === true })
   const ofSets = work.splitsSets ? splitSetWarnings(context.desired, link.linkId, topics) : []
-  const joinUnit = unitJoiner(context, link.linkId, request.together ? topics : [])
-  const guardGroups = groupGuard(context, link.linkId, { topics, together: request.together === true })
+  const setUnits = new Map<string, Unit>()
+  for (const members of work.splitsSets && !request.together ? unitsOfSets(context.desired, link.linkId, topics) : []) {
+    const ofSet = unitOf(context, link, work, { topics: members, together: true })
+    for (const topic of members) setUnits.set(topic, ofSet)
+  }
   // Only the response waits for these checks, never the action.
   const omitted = work.findOmitted?.(context, link, topics)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
-  const creations = Promise.resolve(fits).then(
+  const creations = Promise.resolve(unit.fits).then(
     () => work.cancelCreations?.(context, link.linkId, request) ?? [],
     () => [],
   )
   const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, finalReport, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
-  const plan = { ...request, topics, work, phases: new Phases(context.clock), joinUnit, guardGroups, fits, recovery }
+  const plan = { ...request, topics, work, phases: new Phases(context.clock), recovery }
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
   const early = request.isPoll ? work.ofAll?.(context, link.linkId, topics) : undefined
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
     const id = { linkId: link.linkId, mirrorTopic }
-    const result = await outcome(context, id, plan)
+    const result = await outcome(context, id, { ...plan, ...(setUnits.get(mirrorTopic) ?? unit) })
     const row = { mirrorTopicName: mirrorTopic, lags: lagsOf(id), ...result }
     const reported = report?.(row) ?? row
     return (await omitted)?.(reported) ?? reported
@@ -113,15 +114,32 @@ export async function alterMirrors(
   return results
 }
 
+/** The state of the topics that take an action together, or of those that each take it alone. */
+interface Unit {
+  readonly joinUnit: JoinUnit
+  readonly guardGroups: GroupGuard
+  /** Rejects if the topics go together, and any of them cannot take the action. */
+  readonly fits: Promise<void> | undefined
+}
+
+function unitOf(
+  context: OperationContext,
+  { linkId }: LinkRecord,
+  work: ActionWork,
+  { topics, together }: { readonly topics: readonly string[]; readonly together: boolean },
+): Unit {
+  const fits = together ? work.assertAll?.(context, linkId, topics) : undefined
+  // Each row reports this rejection.
+  fits?.catch(() => {})
+  const joinUnit = unitJoiner(context, linkId, together ? topics : [])
+  return { fits, joinUnit, guardGroups: groupGuard(context, linkId, { topics, together }) }
+}
+
 /** A request, with the state that its topics share. */
-interface Plan extends AlterMirrorsRequest {
+interface Plan extends AlterMirrorsRequest, Unit {
   readonly topics: readonly string[]
   readonly work: ActionWork
   readonly phases: Phases
-  readonly joinUnit: JoinUnit
-  readonly guardGroups: GroupGuard
-  /** Rejects if any topic of a `together` request cannot take the action. */
-  readonly fits: Promise<void> | undefined
   readonly recovery: RecoveryChoice | undefined
 }
 
