@@ -48,6 +48,8 @@ export interface BatchRange {
   readonly replica?: number | undefined
   /** The default is read_uncommitted. Under read_committed, the log ends at its last stable offset. */
   readonly isolation?: OffsetQuery['isolation'] | undefined
+  /** Recent metadata, which saves a Metadata request. */
+  readonly known?: SourceTopic | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -157,11 +159,12 @@ export class SourcePartitions {
   }
 
   /** A leader refuses a request that names another epoch than its own. */
-  async #ends(topic: string, { includesUnreplicated, signal }: EndsQuery): Promise<TopicEnds> {
+  async #ends(topic: string, query: EndsQuery): Promise<TopicEnds> {
+    const { includesUnreplicated, partitions, signal } = query
     const { client, describeTopic, remote } = this.#options
-    const known = await describeTopic(topic, signal)
+    const known = query.known ?? (await describeTopic(topic, signal))
     const lookup = { timestamp: LATEST, ...(includesUnreplicated && { replicaId: DEBUGGING_REPLICA }) }
-    const ends = known.partitions.map((_, partition) =>
+    const ends = (partitions ?? [...known.partitions.keys()]).map(partition =>
       this.#atLeader({ topic, partition, signal, known }, async (leader, of) => {
         if (of.topicId !== known.topicId) throw new SourceError('unknown-topic', `topic ${topic} was recreated`)
         const offset = await client.listOffset(leader, { ...of, ...lookup }, signal)
@@ -221,9 +224,9 @@ export class SourcePartitions {
   #read(
     topic: string,
     partition: number,
-    { signal, replica, ...range }: BatchRange & { maxWaitMs: number },
+    { signal, replica, known, ...range }: BatchRange & { maxWaitMs: number },
   ): Promise<LeaderBatches> {
-    return this.#atLeader({ topic, partition, signal }, async (leader, of) => {
+    return this.#atLeader({ topic, partition, signal, known }, async (leader, of) => {
       const brokerId = replica ?? leader
       const fetch = (servedBy: 'leader' | 'any') =>
         this.#options.client.fetch(brokerId, { ...of, ...range, servedBy }, signal)
@@ -271,7 +274,7 @@ export class SourcePartitions {
 
   /** The first attempt uses the `known` metadata, if the caller has just read it. */
   async #atLeader<T>(
-    { topic, partition, signal, known }: TopicPartition & { signal: AbortSignal | undefined; known?: SourceTopic },
+    { topic, partition, signal, known }: TopicPartition & Pick<BatchRange, 'signal' | 'known'>,
     send: (leader: number, partition: Required<TopicPartition>) => Promise<T>,
   ): Promise<T> {
     const { describeTopic, random, retryBackoffMs } = this.#options

@@ -42,7 +42,7 @@ export interface PartitionEnd {
 
 export interface TopicEnds {
   readonly topicId: Uuid
-  /** Index = partition. */
+  /** Index = partition, unless the query names the partitions. */
   readonly ends: readonly PartitionEnd[]
   /** The cluster has refused `includesUnreplicated`, so these are high watermarks. */
   readonly omitsUnreplicated?: true
@@ -51,6 +51,10 @@ export interface TopicEnds {
 export interface EndsQuery {
   /** Returns the leaders' log end offsets instead of the high watermarks. */
   readonly includesUnreplicated: boolean
+  /** The default is all of them. */
+  readonly partitions?: readonly number[]
+  /** Recent metadata, which saves a Metadata request. The caller must check that its topic id is still current. */
+  readonly known?: SourceTopic | undefined
   readonly signal: AbortSignal
 }
 

@@ -178,6 +178,7 @@ class KafkaSourceCluster implements SourceCluster {
         maxBytes,
         replica,
         isolation,
+        known: range.known,
         signal: range.signal,
       })
       this.#throttle.pay(batches.records.length)

@@ -98,7 +98,7 @@ export interface PartitionOutline {
   readonly isHeld: boolean
   /** See `HoldBack.isFull`. */
   readonly isFull: boolean
-  /** The log ends below the cut, and the source has compacted or deleted records since. */
+  /** The log ends below the cut, and the source has compacted or deleted records since, or has another leader. */
   readonly cannotRefillCut: boolean
   /** Both as of the last fetch response. */
   readonly sourceLeaderEpoch: number | null

@@ -65,7 +65,7 @@ export async function decideCut(
     const members = membersOf(desired, linkId, set)
     const reason = fallback ?? (await fallbackReason(parts, members, { settles: true }))
     if (reason !== undefined || !stored) return await store({ ...recordOf(members, 'abandoned'), reason })
-    return await store({ ...stored, phase: 'ended', timeMs: cutTimeOf(parts, stored) })
+    return await store({ ...stored, phase: 'ended', reason: undefined, timeMs: cutTimeOf(parts, stored) })
   })
 }
 

@@ -1,11 +1,16 @@
-/** The cuts of short histories in which a producer continues with a new producer id. */
+/** The cuts of short histories with a new producer id, or with a global table. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { CutFinder, type OffsetCommit } from './cut-finder.ts'
 
 const LAST = 32_766
 
-type Batch = readonly [kind: 'data' | 'commit' | 'abort', producerId: string, epoch: number, commit?: OffsetCommit]
+type Batch = readonly [
+  kind: 'plain' | 'data' | 'commit' | 'abort',
+  producerId: string,
+  epoch: number,
+  commit?: OffsetCommit,
+]
 
 /** Every batch has one record. The result takes a floor and a horizon, and returns the ends of the cut. */
 function finderOf(...logs: (readonly Batch[])[]) {
@@ -48,4 +53,8 @@ test('a cut that grows over a new producer id waits for the last transaction of 
   const find = finderOf(ended('commit', 'old', LAST), shared)
   deepEqual(find([0, 0], [0, 4]), 'incomplete')
   deepEqual(find([0, 4]), [1, 4])
+})
+
+test('a cut has the record of a global table that arrived between the responses of two brokers', () => {
+  deepEqual(finderOf([['plain', '', 0]], ended('commit', 'joiner', 0))([0, 2]), [1, 2])
 })

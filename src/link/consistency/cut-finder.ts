@@ -9,8 +9,7 @@ export interface OffsetCommit {
   readonly group: string
   /** The index of the consumed log. */
   readonly log: number
-  /** Undefined for a tombstone. */
-  readonly offset: number | undefined
+  readonly offset: number
   readonly metadata: string
   /** The offset of the record, or -1 for a commit from before the first batch. The highest one wins. */
   readonly at: number
@@ -37,7 +36,7 @@ export interface Cut {
   }[]
   /** The chosen transactions that are open at the cut. */
   readonly commits: readonly { readonly producerId: string; readonly epoch: number }[]
-  readonly offsets: readonly (OffsetCommit & { readonly offset: number })[]
+  readonly offsets: readonly OffsetCommit[]
 }
 
 /** `blocked`: a transaction that began before the finder's first floor has not ended. */
@@ -69,7 +68,6 @@ class Log {
   cut = 0
   /** The highest offset that a chosen commit has in this log. */
   consumed = 0
-  floor = 0
   horizon = 0
   limit = 0
   /** In the order of their first offsets. */
@@ -77,8 +75,6 @@ class Log {
   readonly open = new Map<string, Part>()
   /** The batches of several records, which a cut must not split. */
   spans: BatchOutline[] = []
-  /** The commits of consumers without transactions. */
-  plainCommits: OffsetCommit[] = []
 }
 
 /** The last transaction of a producer id. Its producer continues with another id, so rule 2 cannot see what follows. */
@@ -113,10 +109,10 @@ export class CutFinder {
 
   /** A measure of its memory. */
   get size(): number {
-    return this.#logs.reduce((sum, log) => sum + log.parts.length + log.spans.length + log.plainCommits.length, 0)
+    return this.#logs.reduce((sum, log) => sum + log.parts.length + log.spans.length, 0)
   }
 
-  /** Takes the offsets that the groups had before the first floor was read. */
+  /** Takes the offsets that the groups had before the first floor was read, in the order of their commits. */
   addCommitted(commits: readonly OffsetCommit[]): void {
     for (const commit of commits) this.#offsets.set(keyOf(commit), commit)
   }
@@ -126,10 +122,7 @@ export class CutFinder {
     const [kind, first, end, producerId, epoch] = batch
     const log = this.#log(index)
     if (end - first > 1) log.spans.push(batch)
-    if (kind === 'plain') {
-      for (const commit of commits ?? []) log.plainCommits.push(commit)
-      return true
-    }
+    if (kind === 'plain') return true
     const open = log.open.get(producerId)
     if (kind === 'data') {
       const part = open ?? this.#begin(log, batch)
@@ -148,15 +141,11 @@ export class CutFinder {
   find({ floor, horizon, limit }: Readings): CutResult {
     this.#barrier ??= floor
     for (const [index, log] of this.#logs.entries()) {
-      log.cut = Math.max(log.cut, floor[index] ?? 0)
       log.horizon = horizon[index] ?? 0
       log.limit = limit[index] ?? 0
-    }
-    for (const [index, log] of this.#logs.entries()) {
-      // The output for such a commit was written before it, and so lies below the reading after the one that saw it.
-      for (const commit of log.plainCommits) if (commit.at < log.floor) this.#apply(commit)
-      log.plainCommits = log.plainCommits.filter(({ at }) => at >= log.floor)
-      log.floor = floor[index] ?? 0
+      // A global table commits no offsets, but all that a chosen transaction has read of it lies below the horizon.
+      const isPlain = (log.parts[0]?.first ?? log.horizon) >= log.horizon
+      log.cut = Math.max(log.cut, isPlain ? log.horizon : (floor[index] ?? 0))
     }
     for (const transactions of this.#transactions.values())
       for (const each of transactions) if (each.epoch === LAST_EPOCH && hasEnded(each)) this.#choose(each)
@@ -211,7 +200,7 @@ export class CutFinder {
     if (commit.at > (this.#offsets.get(key)?.at ?? -1)) this.#offsets.set(key, commit)
     const log = this.#log(commit.log)
     // Kafka accepts a commit beyond the log end.
-    log.consumed = Math.max(log.consumed, Math.min(commit.offset ?? 0, log.limit))
+    log.consumed = Math.max(log.consumed, Math.min(commit.offset, log.limit))
     log.cut = Math.max(log.cut, log.consumed)
   }
 
@@ -251,9 +240,7 @@ export class CutFinder {
     return {
       logs: logs.map((log, index) => ({ ...log, neededFrom: neededFrom[index] ?? 0 })),
       commits: [...commits].map(({ producerId, epoch }) => ({ producerId, epoch })),
-      offsets: [...this.#offsets.values()].flatMap(({ offset, ...commit }) =>
-        offset === undefined ? [] : { ...commit, offset },
-      ),
+      offsets: [...this.#offsets.values()],
     }
   }
 

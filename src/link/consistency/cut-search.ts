@@ -2,12 +2,9 @@
  * One unbroken search for the cuts of a set: reads the source's high watermarks, and gives the finder every batch since
  * the search began. After any discontinuity a new search begins, so nothing of it has to be stored.
  */
-import { mapAll } from '../../core/bounded-work.ts'
 import type { Clock } from '../../core/clock.ts'
-import type { PartitionEnd } from '../../core/cluster-metadata.ts'
 import { counted } from '../../core/counted.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
-import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -15,16 +12,16 @@ import { type Cut, CutFinder } from './cut-finder.ts'
 import { OffsetsReader } from './offsets-reader.ts'
 import { oldProducerError, SearchInterrupted } from './search-errors.ts'
 import { recordOf, type SetMembers } from './set-members.ts'
+import type { SourceEnds, SourceReader } from './source-reader.ts'
 
 /** Beyond it, a new reading replaces the newest one. Any three readings in order give a valid cut. */
 const READINGS_MAX = 200
 /** Bounds the finder's memory. A larger backlog has no cut until the mirrors have caught up. */
 const BATCHES_MAX = 300_000
 
-interface Reading {
+/** The index of its lists is the finder's log. */
+interface Reading extends SourceEnds {
   readonly timeMs: number
-  /** Index = the finder's log. */
-  readonly ends: readonly PartitionEnd[]
   /** The source's log start offsets from before the reading. */
   readonly starts: readonly number[]
 }
@@ -37,7 +34,7 @@ export interface SetPartition {
 }
 
 const layoutOf = ({ set, mirrors }: SetMembers): string =>
-  JSON.stringify([set.groups, mirrors.map(each => [each.topicId, each.convertedMs, each.startOffsets.length])])
+  JSON.stringify([set, mirrors.map(each => [each.topicId, each.convertedMs, each.startOffsets.length])])
 
 export class CutSearch {
   /** Index = the finder's log. */
@@ -46,17 +43,19 @@ export class CutSearch {
   waitingFor = 'the link is looking for the first cut, which takes a few seconds'
   readonly #members: SetMembers
   readonly #source: SourceCluster
+  readonly #reader: SourceReader
   readonly #clock: Clock
   readonly #finder: CutFinder
   readonly #offsets: OffsetsReader
-  /** The last ones, without their batches. */
-  #outlines: readonly Omit<PartitionOutline, 'batches'>[] | undefined
+  /** The last ones. */
+  #outlines: readonly PartitionOutline[] | undefined
   #readings: Reading[] = []
   #quietReadings = 0
 
-  constructor(members: SetMembers, source: SourceCluster, clock: Clock) {
+  constructor(members: SetMembers, source: SourceCluster, reader: SourceReader, clock: Clock) {
     this.#members = members
     this.#source = source
+    this.#reader = reader
     this.#clock = clock
     const { mirrors, set } = members
     this.partitions = mirrors.flatMap((record, topic) =>
@@ -66,7 +65,14 @@ export class CutSearch {
     const finder = new CutFinder(this.partitions.length + set.groups.length)
     const firstLog = this.partitions.length
     this.#finder = finder
-    this.#offsets = new OffsetsReader({ source, groups: set.groups, finder, firstLog, logsOf: name => logs.get(name) })
+    this.#offsets = new OffsetsReader({
+      source,
+      reader,
+      groups: set.groups,
+      finder,
+      firstLog,
+      logsOf: name => logs.get(name),
+    })
   }
 
   isFor(members: SetMembers, source: SourceCluster): boolean {
@@ -93,15 +99,17 @@ export class CutSearch {
 
   /** Takes the response to `requests`, in their order. Throws SearchInterrupted or SetUnfit. */
   add(outlines: readonly PartitionOutline[]): void {
-    for (const [log, { isContinued, batches }] of outlines.entries()) {
-      if (this.hasBegun && !isContinued)
+    for (const [log, { isContinued, batches, sourceLogStart }] of outlines.entries()) {
+      const before = this.#outlines?.[log]
+      if (before && !isContinued)
         throw new SearchInterrupted(
-          `${this.#nameOf(log)} has a new leader, a node was unresponsive, or the source had compacted or deleted its records before they were fetched`,
+          sourceLogStart > before.end
+            ? `the source has deleted records of ${this.#nameOf(log)} before they were fetched. If Kafka Streams purges that topic, raise repartition.purge.interval.ms`
+            : `${this.#nameOf(log)} has a new leader, a node was unresponsive, or the source had compacted or deleted its records before they were fetched`,
         )
-      for (const batch of batches)
-        if (!this.#finder.add(log, batch)) throw oldProducerError(batch[3], this.#nameOf(log))
+      for (const batch of batches) if (!this.#finder.add(log, batch)) throw oldProducerError(batch, this.#nameOf(log))
     }
-    this.#outlines = outlines.map(({ batches: _, ...outline }) => outline)
+    this.#outlines = outlines
     if (this.#finder.size > BATCHES_MAX) throw new SearchInterrupted('the mirrors are far behind the source')
   }
 
@@ -110,26 +118,28 @@ export class CutSearch {
     await this.#offsets.begin(signal)
     const timeMs = Math.floor(this.#clock.nowMs())
     const starts = this.#outlines?.map(({ sourceLogStart }) => sourceLogStart) ?? []
-    const [ofTopics, ofGroups] = await Promise.all([
-      mapAll(this.#members.mirrors, record => this.#endsOf(record, signal)),
-      this.#offsets.ends(signal),
-    ])
-    signal.throwIfAborted()
-    const ends = [...ofTopics.flat(), ...ofGroups]
+    const topics = this.#members.mirrors.map(each => ({
+      name: each.sourceTopic,
+      partitions: [...each.startOffsets.keys()],
+    }))
+    const request = { source: this.#source, members: this.#members, signal }
+    const { ends, hasAllTopics } = await this.#reader.read(request, [...topics, ...this.#offsets.topics])
     const last = this.#readings.at(-1)
     const shrunk = ends.findIndex(({ offset }, log) => offset < (last?.ends[log]?.offset ?? 0))
     if (shrunk >= 0) throw new SearchInterrupted(`the source has lost records of ${this.#nameOf(shrunk)}`)
     this.#quietReadings = ends.every(({ offset }, log) => offset === last?.ends[log]?.offset)
       ? this.#quietReadings + 1
       : 0
-    this.#readings = [...this.#readings.slice(0, READINGS_MAX - 1), { timeMs, ends, starts }]
-    await this.#offsets.readTo(ofGroups, signal)
+    this.#readings = [...this.#readings.slice(0, READINGS_MAX - 1), { timeMs, ends, starts, hasAllTopics }]
+    await this.#offsets.readTo(ends.slice(this.partitions.length), signal)
   }
 
   /** The next cut, if the mirrors hold a further reading. */
   find(previous: CutRecord | undefined): CutRecord | undefined {
     const lagging = this.#readings.findIndex(reading => this.#laggard(reading) >= 0)
-    const held = lagging < 0 ? this.#readings.length : lagging
+    // A transaction can write to a new topic of a prefix, so the limit must come with a listing of the topics.
+    const held =
+      1 + this.#readings.findLastIndex((each, index) => each.hasAllTopics && (lagging < 0 || index < lagging))
     const next = this.#readings[lagging]
     if (next) this.waitingFor = this.#lagText(next)
     const [floor, horizon, limit] = this.#readings.slice(Math.max(0, held - 3), held)
@@ -146,27 +156,19 @@ export class CutSearch {
     return undefined
   }
 
-  async #endsOf(record: MirrorRecord, signal: AbortSignal): Promise<readonly PartitionEnd[]> {
-    const { sourceTopic, sourceTopicId, startOffsets } = record
-    const { topicId, ends } = await this.#source.topicEnds(sourceTopic, { includesUnreplicated: false, signal })
-    if (!isSameTopicId(topicId, sourceTopicId)) throw new Error(`the source topic ${sourceTopic} was recreated`)
-    if (ends.length !== startOffsets.length)
-      throw new Error(
-        `the source topic ${sourceTopic} has ${ends.length} partitions, but its mirror has ${startOffsets.length}`,
-      )
-    return ends
-  }
-
   /**
-   * The first log that lacks a part of the reading, or -1. After an unclean election, a mirror could seem to hold the
-   * records that have replaced its own, so it counts only once it was validated against the reading's leader.
+   * The first log that lacks a part of the reading, or -1. After an unclean election, the same offsets have other records.
+   * A mirror therefore counts only if its leader is that of the reading, or a later one that the reader has checked.
    */
   #laggard({ ends }: Reading): number {
     const { positions } = this.#offsets
+    const newest = this.#readings.at(-1)?.ends
     return ends.findIndex(({ offset, leaderEpoch }, log) => {
       const outline = this.#outlines?.[log]
       if (!outline) return (positions[log - this.partitions.length] ?? 0) < offset
-      return outline.end < offset || (offset > 0 && (outline.sourceLeaderEpoch ?? -2) < leaderEpoch)
+      const epoch = outline.sourceLeaderEpoch ?? -2
+      const isChecked = epoch >= leaderEpoch && epoch <= (newest?.[log]?.leaderEpoch ?? -1)
+      return outline.end < offset || (outline.end > 0 && !isChecked)
     })
   }
 
@@ -182,10 +184,11 @@ export class CutSearch {
 
   #recordOf({ logs, commits, offsets }: Cut, { timeMs, starts }: Reading, previous: CutRecord | undefined): CutRecord {
     const empty = recordOf(this.#members, 'cut')
-    const all = logs.map(({ neededFrom, ...ends }, log) => {
+    const all = logs.map(({ neededFrom, stableEnd, end, aborts }, log) => {
       const { topic = -1, partition = -1 } = this.partitions[log] ?? {}
       const permitted = previous?.topics[topic]?.partitions[partition]?.start ?? 0
-      return { start: Math.max(permitted, Math.min(starts[log] ?? 0, neededFrom)), ...ends }
+      const start = Math.max(permitted, Math.min(starts[log] ?? 0, neededFrom))
+      return { start, stableEnd, end, aborts, sourceEpoch: this.#outlines?.[log]?.sourceLeaderEpoch ?? -1 }
     })
     const byTopic = Map.groupBy(all, (_, log) => this.partitions[log]?.topic)
     const byGroup = Map.groupBy(offsets, ({ group }) => group)

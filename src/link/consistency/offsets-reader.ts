@@ -10,10 +10,11 @@ import { batchesIn, completeBytes } from '../../protocol/batches/batch-iteration
 import { recordsIn } from '../../protocol/batches/records-of.ts'
 import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
 import { decodeRecordKey, decodeRecordValue } from '../../protocol/coordinator-records/registry.ts'
-import { type SourceCluster, SourceError } from '../ports/index.ts'
+import { type IsolationLevel, type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutFinder, OffsetCommit } from './cut-finder.ts'
 import { outlineOf } from './outlines.ts'
 import { oldProducerError, SearchInterrupted, SetUnfit } from './search-errors.ts'
+import type { ReadTopic, SourceReader } from './source-reader.ts'
 
 const TOPIC = '__consumer_offsets'
 const READ_BYTES = 1 << 20
@@ -22,6 +23,7 @@ const COMMIT_TYPE_MAX = 1
 
 export interface OffsetsReaderOptions {
   readonly source: SourceCluster
+  readonly reader: SourceReader
   readonly groups: readonly string[]
   readonly finder: CutFinder
   /** The finder has one log for each group from this index on. Groups that share a partition use only one of theirs. */
@@ -33,6 +35,11 @@ export interface OffsetsReaderOptions {
 interface ReadPartition {
   readonly partition: number
   readonly leaderEpoch: number
+  /**
+   * The high watermark when the search began. Another application's open transaction makes each search read the same
+   * older commits, so those must not make the set unfit.
+   */
+  readonly newFrom: number
   position: number
 }
 
@@ -50,14 +57,22 @@ export class OffsetsReader {
     return this.#partitions?.map(({ position }) => position) ?? []
   }
 
+  /** What a reading must include. */
+  get topics(): ReadTopic[] {
+    const partitions = this.#partitions?.map(({ partition }) => partition) ?? []
+    return partitions.length > 0 ? [{ name: TOPIC, partitions }] : []
+  }
+
   /** Begins at the last stable offsets, and takes the older commits from OffsetFetch. Call it before the first reading. */
   async begin(signal: AbortSignal): Promise<void> {
     const { source, groups, finder, logsOf } = this.#options
     if (this.#partitions) return
-    const epochs = await this.#leaderEpochs(signal)
-    const partitions = [...new Set(groups.map(group => partitionForKey(group, epochs.length)))]
-    const query = { spec: 'latest', isolation: 'read_committed', signal } as const
-    const starts = await source.listOffsets(TOPIC, partitions, query).catch(explain)
+    const [topic] = await source.describeTopics([TOPIC], signal).catch(explain)
+    if (!topic) throw new Error(`the source has no topic ${TOPIC} yet, or the link may not describe it. ${GRANT}`)
+    const partitions = [...new Set(groups.map(group => partitionForKey(group, topic.partitions.length)))]
+    const endsAt = (isolation: IsolationLevel): Promise<Map<number, number>> =>
+      source.listOffsets(TOPIC, partitions, { spec: 'latest', isolation, signal }).catch(explain)
+    const [starts, ends] = await Promise.all([endsAt('read_committed'), endsAt('read_uncommitted')])
     // ListOffsets needs only DESCRIBE, and an idle group would cause no other request that needs READ.
     await mapAll([...starts], ([partition, offset]) =>
       source.readBatches(TOPIC, partition, { offset, maxBytes: 1, signal }).catch(explain),
@@ -74,33 +89,20 @@ export class OffsetsReader {
     this.#partitions = [...starts].map(([partition, position]) => ({
       partition,
       position,
-      leaderEpoch: epochs[partition] ?? -1,
+      leaderEpoch: topic.partitions[partition]?.leaderEpoch ?? -1,
+      newFrom: ends.get(partition) ?? position,
     }))
   }
 
-  async ends(signal: AbortSignal): Promise<PartitionEnd[]> {
-    const read = this.#partitions ?? []
-    if (read.length === 0) return []
-    const partitions = read.map(({ partition }) => partition)
-    const query = { spec: 'latest', isolation: 'read_uncommitted', signal } as const
-    const [epochs, ends] = await Promise.all([
-      this.#leaderEpochs(signal),
-      this.#options.source.listOffsets(TOPIC, partitions, query).catch(explain),
-    ])
-    // The election may have been unclean, and no mirror validates this log.
-    if (read.some(({ partition, leaderEpoch }) => epochs[partition] !== leaderEpoch))
-      throw new SearchInterrupted(`a partition of ${TOPIC} has a new leader at the source`)
-    return partitions.map(partition => ({ offset: ends.get(partition) ?? 0, leaderEpoch: -1 }))
-  }
-
-  /** Takes the result of `ends`. */
+  /** Takes the high watermarks of `topics`. */
   async readTo(ends: readonly PartitionEnd[], signal: AbortSignal): Promise<void> {
-    const { source, firstLog } = this.#options
+    const { source, reader, firstLog } = this.#options
     await mapAll([...(this.#partitions ?? []).entries()], async ([index, read]) => {
+      assertSameLeader(read, ends[index]?.leaderEpoch)
       while (read.position < (ends[index]?.offset ?? 0)) {
         const { partition, position: offset } = read
         const bytes = await source
-          .readBatches(TOPIC, partition, { offset, maxBytes: READ_BYTES, signal })
+          .readBatches(TOPIC, partition, { offset, maxBytes: READ_BYTES, known: reader.known(TOPIC), signal })
           .catch(explain)
         // Another read may have begun once this one has been given up.
         signal.throwIfAborted()
@@ -113,51 +115,58 @@ export class OffsetsReader {
   }
 
   #add(log: number, read: ReadPartition, { bytes, header }: { bytes: Buffer; header: BatchHeader }): void {
+    const { finder } = this.#options
+    assertSameLeader(read, header.leaderEpoch)
     const batch = outlineOf(bytes, header, read.position)
     if (!batch) throw compacted(read.partition)
-    const [kind, , end, producerId] = batch
+    const [kind, first, end] = batch
     const isMarker = kind === 'commit' || kind === 'abort'
-    const commits = isMarker ? [] : this.#commitsIn(bytes, header)
+    const commits = isMarker ? [] : this.#commitsIn(bytes, header, first >= read.newFrom)
+    if (kind === 'plain') finder.addCommitted(commits)
     // The partition also has the transactions of other applications.
-    if ((isMarker || commits.length > 0) && !this.#options.finder.add(log, batch, commits))
-      throw oldProducerError(producerId, `${TOPIC}-${read.partition}`)
+    else if ((isMarker || commits.length > 0) && !finder.add(log, batch, commits))
+      throw oldProducerError(batch, `${TOPIC}-${read.partition}`)
     read.position = end
   }
 
-  #commitsIn(bytes: Buffer, header: BatchHeader): OffsetCommit[] {
+  /** A tombstone is left out. The output of an expired or deleted offset remains, so the offset must too. */
+  #commitsIn(bytes: Buffer, header: BatchHeader, isNew: boolean): OffsetCommit[] {
     const { groups, logsOf } = this.#options
     const commits: OffsetCommit[] = []
     for (const { key, value, offset: at } of recordsIn(bytes, header)) {
-      if (!key || key.readUInt16BE(0) > COMMIT_TYPE_MAX) continue
+      if (!key || !value || key.readUInt16BE(0) > COMMIT_TYPE_MAX) continue
       const { group, topic, partition } = decodeRecordKey(OffsetCommitKey, key)
       if (!groups.includes(group)) continue
       const logs = logsOf(topic)
-      const log = logs?.[partition]
-      if (log !== undefined) {
-        if (value && !isTransactional(header))
-          throw new SetUnfit(
-            `the group ${JSON.stringify(group)} commits offsets outside transactions, so it would repeat records. ` +
-              'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set',
-          )
-        const { offset = -1n, metadata = '' } = value ? decodeRecordValue(OffsetCommitValue, value).value : {}
-        const known = offset < 0n ? undefined : Math.min(Number(offset), Number.MAX_SAFE_INTEGER)
-        commits.push({ group, log, offset: known, metadata, at })
-      } else if (value && logs) throw new SearchInterrupted(`the mirror of ${topic} lacks partition ${partition}`)
-      else if (value)
-        throw new SetUnfit(
-          `the group ${JSON.stringify(group)} reads the topic ${topic}, which is not a mirror in the set. ` +
-            'Mirror the topic, and add it to the set',
-        )
+      if (isNew && !logs) throw outsideTopic(group, topic)
+      if (isNew && !isTransactional(header)) throw plainCommit(group)
+      if (!logs) continue
+      const log = logs[partition]
+      if (log === undefined) throw new SearchInterrupted(`the mirror of ${topic} lacks partition ${partition}`)
+      const { offset, metadata } = decodeRecordValue(OffsetCommitValue, value).value
+      if (offset >= 0n)
+        commits.push({ group, log, offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER), metadata, at })
     }
     return commits
   }
+}
 
-  /** Index = partition. */
-  async #leaderEpochs(signal: AbortSignal): Promise<number[]> {
-    const [topic] = await this.#options.source.describeTopics([TOPIC], signal).catch(explain)
-    if (!topic) throw new Error(`the source has no topic ${TOPIC} yet, or the link may not describe it. ${GRANT}`)
-    return topic.partitions.toSorted((a, b) => a.partition - b.partition).map(({ leaderEpoch }) => leaderEpoch)
-  }
+const outsideTopic = (group: string, topic: string): SetUnfit =>
+  new SetUnfit(
+    `the group ${JSON.stringify(group)} reads the topic ${topic}, which is not a mirror in the set. ` +
+      'Mirror the topic, and add it to the set',
+  )
+
+const plainCommit = (group: string): SetUnfit =>
+  new SetUnfit(
+    `the group ${JSON.stringify(group)} commits offsets outside transactions, so it would repeat records. ` +
+      'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set',
+  )
+
+/** The election may have been unclean, and no mirror validates this log. */
+function assertSameLeader(read: ReadPartition, leaderEpoch = -1): void {
+  if (leaderEpoch > read.leaderEpoch)
+    throw new SearchInterrupted(`${TOPIC}-${read.partition} has a new leader at the source`)
 }
 
 const GRANT = "Grant the link's principal READ on that topic"

@@ -1,4 +1,5 @@
 /** The two ways in which a search for cuts ends. */
+import type { BatchOutline } from '../api/node-api.ts'
 
 /** The search has missed batches. A new one begins, and the stored cut stays valid meanwhile. */
 export class SearchInterrupted extends Error {}
@@ -6,8 +7,10 @@ export class SearchInterrupted extends Error {}
 /** The application does something that no cut can cover. The message has the remedy. */
 export class SetUnfit extends Error {}
 
-export const oldProducerError = (producerId: string, partition: string): SetUnfit =>
+/** The ABORT marker of `kafka-transactions` has the epoch of its records too, and ends the transaction in one partition. */
+export const oldProducerError = ([kind, , , producerId]: BatchOutline, partition: string): SetUnfit =>
   new SetUnfit(
     `producer ${producerId} writes to ${partition} with transaction version 1, whose transactions cannot be told apart. ` +
-      'Use a Java client of Kafka 4.0 or later, and a source with the feature transaction.version=2',
+      'Use a Java client of Kafka 4.0 or later, and a source with the feature transaction.version=2' +
+      (kind === 'abort' ? '. If you have aborted its transaction with kafka-transactions, wait a minute instead' : ''),
   )

@@ -11,7 +11,7 @@ import {
 import { canBeCut, topicInCut } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
-import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { lastLostTombstone, type MirrorRecord } from '../state/records/mirror-record.ts'
 
 export interface SetMembers {
   readonly linkId: Uuid
@@ -37,8 +37,21 @@ export function membersOf(
   const selected = desired.mirrorsOf(linkId).filter(({ sourceTopic }) => selectsTopic(set, sourceTopic))
   const mirrors = selected.filter(canBeCut).sort((a, b) => (a.mirrorTopic < b.mirrorTopic ? -1 : 1))
   const missing = set.topics.filter(pattern => !mirrors.some(({ sourceTopic }) => matches(pattern, sourceTopic)))
-  const problem = missing.length > 0 ? unmirroredProblem(missing) : unsyncedGroupProblem(properties, set)
+  const problem =
+    missing.length > 0
+      ? unmirroredProblem(missing)
+      : (unsyncedGroupProblem(properties, set) ?? staleKeysProblem(mirrors))
   return { linkId, set, mirrors, problem }
+}
+
+/** An application would restore keys that it has deleted. A repair cannot always find them, or room for their tombstones. */
+function staleKeysProblem(mirrors: readonly MirrorRecord[]): string | undefined {
+  const stale = mirrors.filter(record => (lastLostTombstone(record.history)?.timeMs ?? -1) >= (record.convertedMs ?? 0))
+  if (stale.length === 0) return undefined
+  return (
+    `these mirrors may keep deleted keys, because the source removed tombstones before they were fetched: ` +
+    `${listed(stale.map(({ mirrorTopic }) => mirrorTopic))}. Create them again`
+  )
 }
 
 /** A partition that is newer than the cut is empty in it, so partitions need no comparison. */
@@ -74,7 +87,9 @@ export interface CutBounds {
 
 /** Returns the bounds of a partition. */
 export function boundsIn(cut: CutRecord | undefined): (topicId: Uuid, partition: number) => CutBounds {
-  const all = cut?.topics.map(({ partitions }) => partitions.map(each => ({ ...each, neededFrom: Infinity }))) ?? []
+  const all =
+    cut?.topics.map(({ partitions }) => partitions.map(({ start, end }) => ({ start, end, neededFrom: Infinity }))) ??
+    []
   for (const { topic, partition, offset } of cut?.groups.flatMap(({ offsets }) => offsets) ?? []) {
     const bounds = all[topic]?.[partition]
     if (bounds) bounds.neededFrom = Math.min(bounds.neededFrom, Math.max(offset, bounds.start))

@@ -5,9 +5,8 @@ import { messageOf } from '../../core/errors.ts'
 import { withDeadline, within } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
-import { HOLD_KEY, isPrefix, selectsTopic } from '../config/consistency-configs.ts'
+import { HOLD_KEY } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
-import { isNeverMirrored } from '../config/topic-rules.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import { cutStateRecord, tombstone } from '../state/records/record-codec.ts'
@@ -15,7 +14,8 @@ import { cutKey } from '../state/records/state-key.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { CutSearch } from './cut-search.ts'
 import { SearchInterrupted, SetUnfit } from './search-errors.ts'
-import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers, unmirroredProblem } from './set-members.ts'
+import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers } from './set-members.ts'
+import { SourceReader } from './source-reader.ts'
 
 export type TrackerParts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'clock' | 'logger'>
 
@@ -34,7 +34,6 @@ const QUIET_MS = 60_000
 const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
-const LISTING_MS = 5000
 /** Longer than a search takes to find its first cut. */
 const FULL_STALL_MS = 3000
 /** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
@@ -48,11 +47,11 @@ export class SetTracker {
   /** The time of the last cut that was found, which is not stored if it equals the one before. */
   confirmedMs = 0
   readonly #parts: TrackerParts
+  readonly #reader: SourceReader
   #search: CutSearch | undefined
   #reading: Promise<void> | undefined
   #readError: unknown
   #unfit: { readonly reason: string; readonly atMs: number; readonly of: CutRecord } | undefined
-  #listing: { readonly atMs: number; readonly topics: readonly string[] } | undefined
   /** For how long records have kept arriving since the last cut. */
   #stall = { ms: 0, atMs: 0 }
   #advancedMs = 0
@@ -61,6 +60,7 @@ export class SetTracker {
 
   constructor(parts: TrackerParts) {
     this.#parts = parts
+    this.#reader = new SourceReader(parts.clock)
   }
 
   get isIdle(): boolean {
@@ -96,16 +96,17 @@ export class SetTracker {
     const { desired, clock } = this.#parts
     const stored = desired.cut(members.linkId, members.set.name)
     if (!this.#search?.isFor(members, link.source)) {
-      this.#search = new CutSearch(members, link.source, clock)
+      this.#search = new CutSearch(members, link.source, this.#reader, clock)
       this.#readError = undefined
     }
     const search = this.#search
-    const halted = haltOf(members, link.configs)
-    if (search.hasBegun && halted === undefined) await this.#read(search, members, link, signal)
+    const halted = stored?.reason ?? haltOf(members, link.configs)
+    if (search.hasBegun && halted === undefined) await this.#read(search, signal)
     const outlines = await link.collect(search.requests)
     this.#compare(search, stored, outlines)
     if (this.check?.damage !== undefined && outlines.some(outline => outline?.cannotRefillCut))
-      return await this.#release(members, `${this.check.damage}. The source has compacted or deleted them since`)
+      return await this.#release(members, `${this.check.damage}. The source may no longer have the same records`)
+    if (this.#reader.loss !== undefined) await this.#stopAtLoss(stored, this.#reader.loss)
     if (stored) this.#assertMayHold(outlines, link.configs.must(HOLD_KEY))
     const error = this.#readError
     if (error instanceof SetUnfit || error instanceof SearchInterrupted) throw error
@@ -122,6 +123,7 @@ export class SetTracker {
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
     if (!found?.timeMs || this.#unfit) return
     if (stored) {
+      assertKeepsOffsets(members, stored, found)
       await this.#store(stored, found)
       return this.#compare(search, found, all)
     }
@@ -140,12 +142,9 @@ export class SetTracker {
   }
 
   /** A slow reading goes on in the background. */
-  async #read(search: CutSearch, members: SetMembers, { source }: TrackedLink, stop: AbortSignal): Promise<void> {
+  async #read(search: CutSearch, stop: AbortSignal): Promise<void> {
     const { clock } = this.#parts
-    const read = async (signal: AbortSignal): Promise<void> => {
-      await this.#assertAllMirrored(members, source, signal)
-      await search.read(signal)
-    }
+    const read = (signal: AbortSignal): Promise<void> => search.read(signal)
     const ended = (error: unknown): void => {
       this.#reading = undefined
       if (search === this.#search) this.#readError = error
@@ -157,16 +156,12 @@ export class SetTracker {
     })
   }
 
-  async #assertAllMirrored({ set, mirrors }: SetMembers, source: SourceCluster, signal: AbortSignal): Promise<void> {
-    if (!set.topics.some(isPrefix)) return
-    const atMs = this.#parts.clock.monotonicMs()
-    if (!this.#listing || atMs - this.#listing.atMs >= LISTING_MS) {
-      const names = (await source.describeTopics('all', signal)).map(({ name }) => name)
-      this.#listing = { atMs, topics: names.filter(name => selectsTopic(set, name) && !isNeverMirrored(name)) }
-    }
-    const mirrored = new Set(mirrors.map(({ sourceTopic }) => sourceTopic))
-    const missing = this.#listing.topics.filter(name => selectsTopic(set, name) && !mirrored.has(name))
-    if (missing.length > 0) throw new SetUnfit(unmirroredProblem(missing))
+  /** The source's own transactions may be split from now on, so no later cut may replace the stored one. */
+  async #stopAtLoss(stored: CutRecord | undefined, loss: string): Promise<never> {
+    const reason = `${loss}. Fail over at the cut, or rename the set to continue with what the source has`
+    if (stored?.phase === 'cut') await replaceCut(this.#parts, stored, { before: stored, next: { ...stored, reason } })
+    this.#reader.loss = undefined
+    throw new SearchInterrupted(loss)
   }
 
   #compare(search: CutSearch, cut: CutRecord | undefined, outlines: readonly (PartitionOutline | undefined)[]): void {
@@ -238,6 +233,20 @@ function assertWholeHistory({ mirrors }: SetMembers, outlines: readonly Partitio
       throw new SetUnfit(
         `${mirrorTopic}-${partition} begins at offset ${start}, but its source begins at ${sourceLogStart}. ` +
           'Create the mirror again with mirror.start.offset.spec=earliest',
+      )
+  }
+}
+
+/** A new search cannot know how far a group had read before its offset expired. A failover would repeat its input. */
+function assertKeepsOffsets({ mirrors }: SetMembers, stored: CutRecord, found: CutRecord): void {
+  for (const { group, offsets } of stored.groups) {
+    const kept = found.groups.find(each => each.group === group)?.offsets ?? []
+    const places = new Set(kept.map(({ topic, partition }) => `${topic} ${partition}`))
+    const gone = offsets.find(({ topic, partition }) => !places.has(`${topic} ${partition}`))
+    if (gone)
+      throw new SetUnfit(
+        `the offset of the group ${JSON.stringify(group)} in ${mirrors[gone.topic]?.sourceTopic}-${gone.partition} ` +
+          'has expired or was deleted at the source. Start its application there',
       )
   }
 }

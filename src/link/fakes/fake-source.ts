@@ -210,7 +210,7 @@ export class FakeSource implements SourceClusterFactory {
         this.afterListOffsets()
         return response
       },
-      topicEnds: async (name, { includesUnreplicated }) => {
+      topicEnds: async (name, { includesUnreplicated, partitions }) => {
         await this.silence
         const [topic] = this.#describe([name])
         if (!topic) throw new SourceError('unknown-topic', `the source has no topic ${name}`)
@@ -220,7 +220,7 @@ export class FakeSource implements SourceClusterFactory {
         this.afterListOffsets()
         return {
           topicId: topic.topicId,
-          ends,
+          ends: partitions?.flatMap(partition => ends[partition] ?? []) ?? ends,
           ...(this.admin.hidesUnreplicated && { omitsUnreplicated: true as const }),
         }
       },

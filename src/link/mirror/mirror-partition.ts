@@ -199,7 +199,6 @@ export class MirrorPartition implements FetchSink {
     const { transactionalIds } = this.#options
     metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs(), transactionalIds })
     try {
-      this.#assertKeepsCut(verified.hasGaps ? verified.nextOffset : 0)
       const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
       // An append can fill an offset gap for minutes, and the lag must show meanwhile.
       metrics.lag.seen(batches)
@@ -207,8 +206,11 @@ export class MirrorPartition implements FetchSink {
       if (following) await following
       const { newEpochs } = isRepaired ? verifyBatches(records, context) : verified
       if (!ledger.covers(newEpochs, before)) await ledger.extend(newEpochs, before)
+      // A new leader may not have replayed the newest cut until it has written to the ledger.
+      this.#assertKeepsCut(verified.hasGaps ? verified.nextOffset : 0, batches.leaderEpoch)
       if (records.length > 0) {
         await appendBatches(log, records, before, verified.nextOffset)
+        metrics.sourceLeaderEpoch = batches.leaderEpoch
         metrics.onAppended?.(records)
         metrics.mirroredBytes += verified.bytes
         metrics.mirroredBatches += verified.batches
@@ -338,14 +340,16 @@ export class MirrorPartition implements FetchSink {
   }
 
   /**
-   * A log that has lost a part of its cut must not fetch that part again with offset gaps, because it would then look
-   * intact. It waits until the link coordinator has given up the cut. The gaps lie below `gapsEnd`.
+   * A log that has lost a part of its cut would look intact if it fetched other records for that part. That can happen
+   * with offset gaps, which lie below `gapsEnd`, or with another leader at the source. The log then waits until the link
+   * coordinator has given up the cut.
    */
-  #assertKeepsCut(gapsEnd: number): void {
+  #assertKeepsCut(gapsEnd: number, leaderEpoch?: number): void {
     const { log, metrics, inCut } = this.#options
-    const cut = gapsEnd > 0 ? inCut?.() : undefined
-    metrics.cannotRefillCut = cut !== undefined && log.state().logEndOffset < cut.end && gapsEnd > cut.start
-    if (metrics.cannotRefillCut) throw new Error('the source no longer has all records of the torn cut')
+    const cut = inCut?.()
+    const mayDiffer = cut !== undefined && (gapsEnd > cut.start || (leaderEpoch ?? cut.sourceEpoch) !== cut.sourceEpoch)
+    metrics.cannotRefillCut = mayDiffer && log.state().logEndOffset < cut.end
+    if (metrics.cannotRefillCut) throw new Error('the source may no longer have the records of the torn cut')
   }
 
   /** True if the records below an offset gap must stay for a cut or a recovery point. Stale keys outlive it only in a cut. */
@@ -382,6 +386,7 @@ export class MirrorPartition implements FetchSink {
         closeTransactions: next => this.#gaps.closeDeleted({ earliest, next }),
       })
       this.#fetchFrom = earliest
+      metrics.sourceLogStart = earliest
       await this.#followLogStart(earliest, latest)
       if (!skipped) return 'continue'
       metrics.lostOffsets += skipped.lost

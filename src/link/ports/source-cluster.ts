@@ -66,7 +66,7 @@ export interface SourceCluster extends SourceGroups {
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Map<number, number>>
-  /** Reads the ends of all partitions. Only the signal limits the time, since a timer per topic would be costly. */
+  /** Reads the ends of the partitions. Only the signal limits the time, since a timer per topic would be costly. */
   topicEnds(topic: string, query: EndsQuery): Promise<TopicEnds>
   /**
    * Reads raw batches from `offset` on, at most about `maxBytes`. An empty result proves that the source has no batch
@@ -92,6 +92,8 @@ export interface SourceCluster extends SourceGroups {
        * which may throw BatchError. The default is read_uncommitted.
        */
       readonly isolation?: IsolationLevel | undefined
+      /** Recent metadata, which saves a Metadata request. */
+      readonly known?: SourceTopic | undefined
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<Buffer>

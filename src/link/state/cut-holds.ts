@@ -42,12 +42,12 @@ export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
   return holds
 }
 
-export type HeldRange = Pick<CutPartition, 'start' | 'end'>
+export type HeldRange = Pick<CutPartition, 'start' | 'end' | 'sourceEpoch'>
 
 /** The offsets that the cut needs in one partition. Undefined if the mirror is not held back. */
 export function heldRange(desired: DesiredState, id: MirrorId, partition: number): HeldRange | undefined {
   const record = desired.cuts().next().done ? undefined : desired.mirror(id.linkId, id.mirrorTopic)
   const cut = record && cutOfMirror(desired, record)
   if (!record || !cut || cut.phase === 'abandoned') return undefined
-  return topicInCut(cut, record)?.partitions[partition] ?? { start: 0, end: 0 }
+  return topicInCut(cut, record)?.partitions[partition] ?? { start: 0, end: 0, sourceEpoch: -1 }
 }

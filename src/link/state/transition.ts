@@ -4,7 +4,7 @@ import type { MirrorState } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
 import {
   disturbedPartitions,
-  historyMax,
+  historyWith,
   isUnitId,
   type MirrorRecord,
   type StateChange,
@@ -91,7 +91,7 @@ export function entryState(
 
 /** Adds an event that changes no state, such as an incident, to the history. */
 export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'state'>): MirrorRecord {
-  const history = [...record.history, { ...change, state: record.state }].slice(-historyMax)
+  const history = historyWith(record.history, { ...change, state: record.state })
   return { ...record, history }
 }
 
@@ -116,7 +116,7 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
     restore: state === 'PENDING_RESTORE' ? record.restore : undefined,
     reversal: keepsReversal(record, event) ? record.reversal : undefined,
     together: state === 'STOPPED' ? [] : record.together.filter(isUnitId),
-    history: [...record.history, { state, event, reason, timeMs }].slice(-historyMax),
+    history: historyWith(record.history, { state, event, reason, timeMs }),
   }
 }
 

@@ -197,7 +197,10 @@ test('the record of a cut has its offsets and commits, and survives a round trip
   deepEqual(
     [cut.topics.map(({ partitions }) => partitions), cut.commits, cut.groups],
     [
-      [[{ start: 0, stableEnd: 11, end: 18, aborts: 1 }], [{ start: 0, stableEnd: 15, end: 15, aborts: 0 }]],
+      [
+        [{ start: 0, stableEnd: 11, end: 18, aborts: 1, sourceEpoch: 0 }],
+        [{ start: 0, stableEnd: 15, end: 15, aborts: 0, sourceEpoch: 0 }],
+      ],
       [{ producerId: 7n, producerEpoch: 1 }],
       [{ group: 'billing', offsets: [{ topic: 1, partition: 0, offset: 15, metadata: '' }] }],
     ],

@@ -244,13 +244,16 @@ class SimulatedSourceCluster implements SourceCluster {
     )
   }
 
-  async topicEnds(name: string, { includesUnreplicated, signal }: Parameters<SourceCluster['topicEnds']>[1]) {
+  async topicEnds(
+    name: string,
+    { includesUnreplicated, partitions, signal }: Parameters<SourceCluster['topicEnds']>[1],
+  ) {
     const [topic] = await this.describeTopics([name], signal)
     if (!topic) throw new SourceError('unknown-topic', `the source has no topic ${name}`)
     await this.#query(signal)
     if (this.#parts.model.topics.get(name)?.topicId !== topic.topicId)
       throw new SourceError('unknown-topic', `topic ${name} was recreated`)
-    const ends = topic.partitions.map(({ partition }) => {
+    const ends = (partitions ?? [...topic.partitions.keys()]).map(partition => {
       const { logEndOffset, highWatermark, leaderEpoch } = this.#log(name, partition)
       return { offset: includesUnreplicated ? logEndOffset : highWatermark, leaderEpoch }
     })

@@ -16,6 +16,8 @@ export interface CutPartition extends VisibleEnd {
   readonly start: number
   /** The number of transactions that a failover aborts. */
   readonly aborts: number
+  /** The epoch of the source's leader that has these records, or -1. */
+  readonly sourceEpoch: number
 }
 
 export interface CutTopic {
@@ -42,7 +44,7 @@ export interface CutRecord {
    * longer advances. `abandoned`: a failover falls back, and nothing is held back.
    */
   readonly phase: (typeof phases)[number]
-  /** Why the cut was abandoned. */
+  /** Why the cut was abandoned or, in the phase `cut`, why it must not advance. */
   readonly reason: string | undefined
   /** The cut has all that the source had committed before this time. Undefined before the first cut. */
   readonly timeMs: number | undefined
@@ -88,7 +90,15 @@ const table = message({
       struct({
         topicId: uuid(),
         convertedMs: optionalLong(),
-        partitions: array(struct({ start: long(), stableEnd: long(), end: long(), aborts: int32() })),
+        partitions: array(
+          struct({
+            start: long(),
+            stableEnd: long(),
+            end: long(),
+            aborts: int32(),
+            sourceEpoch: int32({ tag: 0, default: -1 }),
+          }),
+        ),
       }),
     ),
     commits: array(struct({ producerId: int64(), producerEpoch: int32() })),

@@ -243,7 +243,16 @@ export const UNIT_ID_PREFIX = 'unit:'
 export const isUnitId = (entry: string): boolean => entry.startsWith(UNIT_ID_PREFIX)
 
 /** Entries of the history that are kept. */
-export const historyMax = 100
+const historyMax = 100
+
+export const lastLostTombstone = (history: readonly StateChange[]): StateChange | undefined =>
+  history.findLast(({ event }) => event === 'lost_tombstone')
+
+/** The last lost tombstone stays in a full history, because a consistency set must not forget it. */
+export function historyWith(history: readonly StateChange[], change: StateChange): StateChange[] {
+  const all = [...history, change]
+  return all.length <= historyMax ? all : all.toSpliced(all[0] === lastLostTombstone(all) ? 1 : 0, 1)
+}
 
 /** The partitions that failed because of foreign records, or because they were reassigned away from the nodes. */
 export const disturbedPartitions = ({ failures }: MirrorRecord): number[] =>

@@ -3,7 +3,6 @@
  *
  * * Feeders write `in`. The first stage moves its records to `repartition`, and the second counts them into `out` and
  *   `changelog`. Any worker can take any task for one transaction.
- * * `archiver` copies `out` to `archive` without transactions.
  * * `peeker` copies `in` to `peeked` in transactions, but reads uncommitted records.
  */
 import type { Random } from '../../../../src/core/random.ts'
@@ -16,7 +15,7 @@ import {
   type Producer,
 } from '../../../../src/link/fakes/source-writer.ts'
 
-export const TOPICS = ['in', 'repartition', 'changelog', 'out', 'archive', 'peeked']
+export const TOPICS = ['in', 'repartition', 'changelog', 'out', 'peeked']
 const LAST_EPOCH = 32_766
 
 export interface Transaction extends Producer {
@@ -80,7 +79,7 @@ export class Application {
   /** The group that reads each of the two stages' topics. */
   readonly groupOf: Readonly<Record<string, string>>
   readonly groups: readonly string[]
-  readonly features: Readonly<Record<'rollovers' | 'archiver' | 'peeker', boolean>>
+  readonly features: Readonly<Record<'rollovers' | 'peeker', boolean>>
   /** While it is set, nothing new begins. */
   isDraining = false
   hasOldProducer = false
@@ -93,19 +92,18 @@ export class Application {
   readonly #ownedTasks = new Set<Log>()
   #ids = 0
 
-  /** A link refuses the plain commits of the archiver, but the finder takes them as it takes tombstones. */
-  constructor(random: Random, { allowsArchiver = true } = {}) {
+  constructor(random: Random) {
     this.#random = random
     this.partitions = 1 + this.#below(3)
     const logsOf = (topic: string, length: number) => Array.from({ length }, (_, index) => new Log(topic, index))
     this.logs = [
-      ...TOPICS.flatMap(topic => logsOf(topic, topic === 'archive' || topic === 'peeked' ? 1 : this.partitions)),
+      ...TOPICS.flatMap(topic => logsOf(topic, topic === 'peeked' ? 1 : this.partitions)),
       ...logsOf(OFFSETS_TOPIC, OFFSETS_PARTITIONS),
     ]
     this.#logsByTopic = Map.groupBy(this.logs, ({ topic }) => topic)
     this.groupOf = { in: 'first', repartition: random() < 0.5 ? 'first' : 'second' }
-    this.features = { rollovers: random() < 0.4, archiver: random() < 0.4 && allowsArchiver, peeker: random() < 0.3 }
-    const optional = (['archiver', 'peeker'] as const).filter(group => this.features[group])
+    this.features = { rollovers: random() < 0.4, peeker: random() < 0.3 }
+    const optional = this.features.peeker ? ['peeker'] : []
     this.groups = [...new Set(Object.values(this.groupOf)), ...optional]
     const several = (max: number, actor: () => Steps) => Array.from({ length: 1 + this.#below(max) }, actor)
     this.#actors = [
@@ -113,7 +111,6 @@ export class Application {
       ...several(4, () => this.#producer(transaction => this.#work(transaction))),
       this.#producer(transaction => this.#feed(transaction), true),
       this.#repeat(() => this.#feed(undefined)),
-      ...(this.features.archiver ? [this.#repeat(() => this.#copy('archiver', 'out', 'archive'))] : []),
       ...(this.features.peeker ? [this.#producer(each => this.#copy('peeker', 'in', 'peeked', each))] : []),
     ].map(steps => ({ steps, weight: 1 }))
   }
@@ -232,7 +229,7 @@ export class Application {
     if (commits.length > 0) yield* this.#send(this.log(offsetsPlace(group)), transaction, { commits })
   }
 
-  *#copy(group: string, from: string, topic: string, transaction?: Transaction): Steps {
+  *#copy(group: string, from: string, topic: string, transaction: Transaction): Steps {
     const { values, commit } = this.#poll(group, this.#pick(this.logsOf(from))) ?? {}
     if (!values || !commit) return
     if (values.length > 0) yield* this.#send(this.log({ topic, partition: 0 }), transaction, { values })

@@ -93,15 +93,7 @@ function wrongCount(application: Application, after: FailedOver, read: Read): st
   return difference('counted', inputs, counted)
 }
 
-/** The archiver works at least once, and the peeker exactly once. */
 function wrongCopy(application: Application, after: FailedOver, read: Read): string | undefined {
-  const archived = new Set(read(application.log({ topic: 'archive', partition: 0 })))
-  for (const log of application.logsOf('out')) {
-    const values = read(log)
-    const passed = values.slice(0, values.length - read(log, after.offsetOf('archiver', log)).length)
-    const skipped = passed.find(value => !archived.has(value))
-    if (skipped) return `the archiver skips ${skipped}`
-  }
   const passed = application
     .logsOf('in')
     .flatMap(log => valuesIn(after.logOf(log).batches, 0, after.offsetOf('peeker', log) ?? 0))

@@ -33,7 +33,7 @@ export class Site {
     this.#random = random
     this.nodes = hasTwoNodes ? new TwoNodes() : Object.assign(new EngineFixture(), { canExport: true })
     const { source } = this.nodes
-    const application = new Application(random, { allowsArchiver: false })
+    const application = new Application(random)
     const writer = new SourceWriter(source)
     this.application = application
     this.writer = writer
