@@ -1,9 +1,8 @@
 /** What a log knows of its producers and transactions, built from batch headers and markers; owned by PartitionLog. */
 
 import type { BatchCursor } from '../protocol/batches/batch-cursor.ts'
-import { readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { at } from '../protocol/batches/batch-layout.ts'
-import { decodeControlRecord } from '../protocol/batches/control-batch.ts'
+import { controlRecordAt } from '../protocol/batches/control-batch.ts'
 import { isForwardedProducerId } from '../protocol/batches/forwarded-producer-id.ts'
 import { joined, ProducerEntry } from './producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
@@ -181,7 +180,7 @@ export class ProducerState {
   }
 
   #applyMarker(cursor: BatchCursor, entry: ProducerEntry): AbortedTransaction | undefined {
-    const marker = decodeControlRecord(cursor.buffer, readBatchHeader(cursor.buffer, cursor.position))
+    const marker = controlRecordAt(cursor)
     // The cleaner may have emptied it, and a newer Kafka may have types of its own.
     if (marker?.type !== 'abort' && marker?.type !== 'commit') return undefined
     const firstOffset = entry.transactionFirstOffset

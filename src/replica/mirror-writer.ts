@@ -68,9 +68,17 @@ export class MirrorWriter {
     // The brokers compact what this node has dropped.
     const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
     const isEmpty = sizeBytes === 0 && !isPartial
-    const state = { logStartOffset, logEndOffset, highWatermark, lastStableOffset, leaderEpoch, isEmpty, cleanedOffset }
+    const state: MirrorState & { visibleEnd?: number } = {
+      logStartOffset,
+      logEndOffset,
+      highWatermark,
+      lastStableOffset,
+      leaderEpoch,
+      isEmpty,
+      cleanedOffset,
+    }
     const { isHeldBack, visibleEnd } = this.#partition
-    if (isHeldBack) Object.assign(state, { visibleEnd })
+    if (isHeldBack) state.visibleEnd = visibleEnd
     const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
     if (missingRange)
       Object.assign(state, {

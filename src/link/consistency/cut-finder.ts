@@ -45,8 +45,15 @@ export type CutResult =
   | { readonly kind: 'blocked'; readonly log: number; readonly offset: number; readonly producerId: string }
   | { readonly kind: 'incomplete' }
 
+interface Producer {
+  readonly id: string
+  readonly byEpoch: Map<number, Transaction>
+  /** Rule 2 has passed the epochs below it. A backlog can have thousands of them, so it passes each only once. */
+  nextEpoch: number
+}
+
 interface Transaction {
-  readonly producerId: string
+  readonly producer: Producer
   readonly epoch: number
   outcome: 'commit' | 'abort' | undefined
   isChosen: boolean
@@ -86,15 +93,14 @@ const hasEnded = ({ parts }: Transaction): boolean => parts.some(({ marker, log 
 const isWhole = (transaction: Transaction): boolean => transaction.outcome === 'commit' && hasEnded(transaction)
 /** A chosen transaction may depend on this one, which has ended too late to be known in full. */
 const isMissed = ({ transaction, first, log }: Part): boolean =>
+  (transaction.epoch === LAST_EPOCH || (transaction.outcome === 'commit' && first < log.consumed)) &&
   transaction.outcome !== undefined &&
   !transaction.isChosen &&
-  !hasEnded(transaction) &&
-  (transaction.epoch === LAST_EPOCH || (transaction.outcome === 'commit' && first < log.consumed))
+  !hasEnded(transaction)
 
 export class CutFinder {
   readonly #logs: readonly Log[]
-  /** By producer id. */
-  readonly #transactions = new Map<string, Transaction[]>()
+  readonly #producers = new Map<string, Producer>()
   /** By group and log. */
   readonly #offsets = new Map<string, OffsetCommit>()
   /**
@@ -147,8 +153,10 @@ export class CutFinder {
       const isPlain = (log.parts[0]?.first ?? log.horizon) >= log.horizon
       log.cut = Math.max(log.cut, isPlain ? log.horizon : (floor[index] ?? 0))
     }
-    for (const transactions of this.#transactions.values())
-      for (const each of transactions) if (each.epoch === LAST_EPOCH && hasEnded(each)) this.#choose(each)
+    for (const { byEpoch } of this.#producers.values()) {
+      const last = byEpoch.get(LAST_EPOCH)
+      if (last && hasEnded(last)) this.#choose(last)
+    }
     for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
     this.#forgetBelowCut()
     // Only the end of a producer id, or a consumer of uncommitted records, leads this far. A later horizon covers it.
@@ -158,12 +166,16 @@ export class CutFinder {
   }
 
   #begin(log: Log, [, first, end, producerId, epoch]: BatchOutline): Part {
-    const transactions = this.#transactions.get(producerId) ?? []
-    this.#transactions.set(producerId, transactions)
-    let transaction = transactions.findLast(each => each.epoch === epoch)
+    let producer = this.#producers.get(producerId)
+    if (!producer) {
+      producer = { id: producerId, byEpoch: new Map(), nextEpoch: epoch }
+      this.#producers.set(producerId, producer)
+    }
+    let transaction = producer.byEpoch.get(epoch)
     if (!transaction) {
-      transaction = { producerId, epoch, outcome: undefined, isChosen: false, parts: [], commits: [] }
-      transactions.push(transaction)
+      transaction = { producer, epoch, outcome: undefined, isChosen: false, parts: [], commits: [] }
+      producer.byEpoch.set(epoch, transaction)
+      producer.nextEpoch = Math.min(producer.nextEpoch, epoch)
     }
     const part = { transaction, log, first, end, marker: Number.POSITIVE_INFINITY }
     transaction.parts.push(part)
@@ -186,9 +198,10 @@ export class CutFinder {
   }
 
   /** Rule 2: the producer's earlier transactions are chosen too. The cut grows over records, but not over markers. */
-  #choose({ producerId, epoch }: Transaction): void {
-    for (const transaction of this.#transactions.get(producerId) ?? []) {
-      if (transaction.isChosen || transaction.epoch > epoch || transaction.outcome !== 'commit') continue
+  #choose({ producer, epoch }: Transaction): void {
+    for (producer.nextEpoch = Math.min(producer.nextEpoch, epoch); producer.nextEpoch <= epoch; producer.nextEpoch++) {
+      const transaction = producer.byEpoch.get(producer.nextEpoch)
+      if (transaction?.outcome !== 'commit' || transaction.isChosen) continue
       transaction.isChosen = true
       for (const { log, end } of transaction.parts) log.cut = Math.max(log.cut, end)
       for (const commit of transaction.commits) this.#apply(commit)
@@ -209,10 +222,10 @@ export class CutFinder {
       log.parts = log.parts.filter(part => !isBelowCut(part))
       log.spans = log.spans.filter(([, , end]) => end > log.cut)
     }
-    for (const [producerId, transactions] of this.#transactions) {
-      const kept = transactions.filter(({ parts }) => !parts.every(isBelowCut))
-      if (kept.length > 0) this.#transactions.set(producerId, kept)
-      else this.#transactions.delete(producerId)
+    for (const { id, byEpoch } of this.#producers.values()) {
+      for (const each of byEpoch.values())
+        if (isSettled(each) && each.parts.every(isBelowCut)) byEpoch.delete(each.epoch)
+      if (byEpoch.size === 0) this.#producers.delete(id)
     }
   }
 
@@ -220,7 +233,7 @@ export class CutFinder {
     for (const [index, { parts }] of this.#logs.entries()) {
       const part = parts.find(({ transaction }) => !isSettled(transaction))
       if (part && part.first < (this.#barrier?.[index] ?? 0))
-        return { kind: 'blocked', log: index, offset: part.first, producerId: part.transaction.producerId }
+        return { kind: 'blocked', log: index, offset: part.first, producerId: part.transaction.producer.id }
     }
     return undefined
   }
@@ -239,7 +252,7 @@ export class CutFinder {
     })
     return {
       logs: logs.map((log, index) => ({ ...log, neededFrom: neededFrom[index] ?? 0 })),
-      commits: [...commits].map(({ producerId, epoch }) => ({ producerId, epoch })),
+      commits: [...commits].map(({ producer, epoch }) => ({ producerId: producer.id, epoch })),
       offsets: [...this.#offsets.values()],
     }
   }

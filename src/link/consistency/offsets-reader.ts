@@ -5,8 +5,8 @@
 import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import type { PartitionEnd } from '../../core/cluster-metadata.ts'
-import { type BatchHeader, isTransactional } from '../../protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../protocol/batches/batch-iteration.ts'
+import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
+import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { recordsIn } from '../../protocol/batches/records-of.ts'
 import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
 import { decodeRecordKey, decodeRecordValue } from '../../protocol/coordinator-records/registry.ts'
@@ -107,21 +107,22 @@ export class OffsetsReader {
         // Another read may have begun once this one has been given up.
         signal.throwIfAborted()
         if (read.position !== offset) continue
-        for (const header of batchesIn(bytes.subarray(0, completeBytes(bytes))))
-          this.#add(firstLog + index, read, { bytes, header })
+        const cursor = new BatchCursor()
+        for (let position = 0; cursor.moveTo(bytes, position) === 'whole'; position += cursor.sizeBytes)
+          this.#add(firstLog + index, read, cursor)
         if (read.position === offset) throw compacted(partition)
       }
     })
   }
 
-  #add(log: number, read: ReadPartition, { bytes, header }: { bytes: Buffer; header: BatchHeader }): void {
+  #add(log: number, read: ReadPartition, cursor: BatchCursor): void {
     const { finder } = this.#options
-    assertSameLeader(read, header.leaderEpoch)
-    const batch = outlineOf(bytes, header, read.position)
+    assertSameLeader(read, cursor.leaderEpoch)
+    const batch = outlineOf(cursor, read.position)
     if (!batch) throw compacted(read.partition)
     const [kind, first, end] = batch
     const isMarker = kind === 'commit' || kind === 'abort'
-    const commits = isMarker ? [] : this.#commitsIn(bytes, header, first >= read.newFrom)
+    const commits = isMarker ? [] : this.#commitsIn(cursor, first >= read.newFrom)
     if (kind === 'plain') finder.addCommitted(commits)
     // The partition also has the transactions of other applications.
     else if ((isMarker || commits.length > 0) && !finder.add(log, batch, commits))
@@ -130,16 +131,16 @@ export class OffsetsReader {
   }
 
   /** A tombstone is left out. The output of an expired or deleted offset remains, so the offset must too. */
-  #commitsIn(bytes: Buffer, header: BatchHeader, isNew: boolean): OffsetCommit[] {
+  #commitsIn({ buffer, position, isTransactional }: BatchCursor, isNew: boolean): OffsetCommit[] {
     const { groups, logsOf } = this.#options
     const commits: OffsetCommit[] = []
-    for (const { key, value, offset: at } of recordsIn(bytes, header)) {
+    for (const { key, value, offset: at } of recordsIn(buffer, readBatchHeader(buffer, position))) {
       if (!key || !value || key.readUInt16BE(0) > COMMIT_TYPE_MAX) continue
       const { group, topic, partition } = decodeRecordKey(OffsetCommitKey, key)
       if (!groups.includes(group)) continue
       const logs = logsOf(topic)
       if (isNew && !logs) throw outsideTopic(group, topic)
-      if (isNew && !isTransactional(header)) throw plainCommit(group)
+      if (isNew && !isTransactional) throw plainCommit(group)
       if (!logs) continue
       const log = logs[partition]
       if (log === undefined) throw new SearchInterrupted(`the mirror of ${topic} lacks partition ${partition}`)

@@ -2,11 +2,9 @@
  * The leader's side of a cut: notes the headers of the batches that this node mirrors, until the link coordinator
  * collects them. No record is decoded, and nothing is read from disk.
  */
-import { mapAll } from '../../core/bounded-work.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { type BatchHeader, isControl, isTransactional } from '../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
-import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
+import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
+import { controlRecordAt } from '../../protocol/batches/control-batch.ts'
 import type { BatchOutline, OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -16,14 +14,14 @@ const BATCHES_MAX = 100_000
 const UNCOLLECTED_MS_MAX = 10_000
 
 /** Undefined if compaction has changed the batch, or if it does not continue the log at `offset`. */
-export function outlineOf(buffer: Buffer, header: BatchHeader, offset: number): BatchOutline | undefined {
-  const { baseOffset: first, lastOffset, recordCount, producerId, producerEpoch } = header
+export function outlineOf(cursor: BatchCursor, offset: number): BatchOutline | undefined {
+  const { baseOffset: first, lastOffset, recordCount } = cursor
   const end = lastOffset + 1
   if (first !== offset || recordCount !== end - first) return undefined
-  if (!isTransactional(header)) return ['plain', first, end, '', 0]
-  const kind = isControl(header) ? decodeControlRecord(buffer, header)?.type : 'data'
+  if (!cursor.isTransactional) return ['plain', first, end, '', 0]
+  const kind = cursor.isControl ? controlRecordAt(cursor)?.type : 'data'
   const isKnown = kind === 'data' || kind === 'commit' || kind === 'abort'
-  return isKnown ? [kind, first, end, String(producerId), producerEpoch] : undefined
+  return isKnown ? [kind, first, end, cursor.producerIdText, cursor.producerEpoch] : undefined
 }
 
 /** The batches from `from` to `end`. */
@@ -53,7 +51,7 @@ export class Outlines {
     const { destination } = this.#parts
     const isFull = destination.holdBack?.isFull() ?? false
     const led = requests.filter(({ topicId, partition }) => destination.leads(topicId, partition))
-    const outlines = await mapAll(led, request => this.#collect(request, isFull).catch(() => undefined))
+    const outlines = await Promise.all(led.map(request => this.#collect(request, isFull).catch(() => undefined)))
     return outlines.filter(outline => outline !== undefined)
   }
 
@@ -62,14 +60,11 @@ export class Outlines {
     const metrics = this.#metricsOf(topicId, partition)
     if (!metrics) return undefined
     // The metrics lack the log of a mirror that was paused or had failed before this node began to lead.
-    const opened = metrics.logState() ? undefined : await destination.appender.open(topicId, partition)
-    const stateOf = () => opened?.state() ?? metrics.logState()
+    const before = metrics.logState() ?? (await destination.appender.open(topicId, partition)).state()
     const known = this.#outlines.get(metrics)
-    const isIntact =
-      known?.from === from && known.end >= known.logEndOffset && known.end <= (stateOf()?.logEndOffset ?? -1)
+    const isIntact = known?.from === from && known.end >= known.logEndOffset && known.end <= before.logEndOffset
     const outline = isIntact ? known : await this.#begin(metrics, topicId)
-    const state = stateOf()
-    if (!state) return undefined
+    const state = isIntact ? before : (metrics.logState() ?? before)
     const { logStartOffset, logEndOffset, visibleEnd } = state
     const { end, batches } = outline
     Object.assign(outline, { from: end, batches: [], collectedMs: clock.monotonicMs(), logEndOffset })
@@ -111,8 +106,9 @@ export class Outlines {
   #note(outline: Outline, records: Buffer): boolean {
     const isAbandoned = this.#parts.clock.monotonicMs() - outline.collectedMs > UNCOLLECTED_MS_MAX
     if (isAbandoned || outline.batches.length > BATCHES_MAX) return false
-    for (const header of batchesIn(records)) {
-      const batch = outlineOf(records, header, outline.end)
+    const cursor = new BatchCursor()
+    for (let position = 0; cursor.moveTo(records, position) === 'whole'; position += cursor.sizeBytes) {
+      const batch = outlineOf(cursor, outline.end)
       if (!batch) return false
       const [kind, first, end] = batch
       if (kind !== 'plain' || end - first > 1) outline.batches.push(batch)

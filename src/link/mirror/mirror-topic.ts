@@ -9,7 +9,7 @@ import type { Random } from '../../core/random.ts'
 import type { Suspensions } from '../../core/suspensions.ts'
 import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
-import { heldRange } from '../state/cut-holds.ts'
+import { type HeldRange, heldRanges } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
@@ -73,6 +73,7 @@ export class MirrorTopic {
   promotion: PromotionStatus | undefined
   /** As PartitionSync saw it last, on the link coordinator. */
   sourcePartitions: number | undefined
+  readonly #heldRange: (partition: number) => HeldRange | undefined
   readonly #options: MirrorTopicOptions
   readonly #partitions: MirroredPartition[] = []
   readonly #metrics: PartitionMetrics[] = []
@@ -85,6 +86,7 @@ export class MirrorTopic {
     this.#options = options
     const { linkId, mirrorTopic, topicId, stateEpoch } = options.record
     this.id = { linkId, mirrorTopic, topicId }
+    this.#heldRange = heldRanges(options.desired, this.id)
     this.topicId = topicId
     this.#stateEpoch = stateEpoch
     this.#partitionLogger = options.logger.child({ topic: mirrorTopic })
@@ -215,7 +217,7 @@ export class MirrorTopic {
     const { isolation, tracksLeaderEpochs, truncate } = destination.appender
     const ledger = new EpochLedger(key, { desired, journal, recordsLed: tracksLeaderEpochs })
     const owner = this.#owner(signal)
-    const inCut = () => heldRange(desired, this.id, partition)
+    const inCut = () => this.#heldRange(partition)
     return new MirrorPartition({
       sourceTopicId,
       log,

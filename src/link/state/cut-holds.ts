@@ -44,10 +44,20 @@ export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
 
 export type HeldRange = Pick<CutPartition, 'start' | 'end' | 'sourceEpoch'>
 
-/** The offsets that the cut needs in one partition. Undefined if the mirror is not held back. */
-export function heldRange(desired: DesiredState, id: MirrorId, partition: number): HeldRange | undefined {
-  const record = desired.cuts().next().done ? undefined : desired.mirror(id.linkId, id.mirrorTopic)
-  const cut = record && cutOfMirror(desired, record)
-  if (!record || !cut || cut.phase === 'abandoned') return undefined
-  return topicInCut(cut, record)?.partitions[partition] ?? { start: 0, end: 0, sourceEpoch: -1 }
+/**
+ * Returns the offsets that the cut needs in a partition, or undefined if the mirror is not held back. Every append reads
+ * them, so the lookup runs once for each version of the state.
+ */
+export function heldRanges(desired: DesiredState, id: MirrorId): (partition: number) => HeldRange | undefined {
+  let version: number | undefined
+  let topic: CutTopic | undefined
+  return partition => {
+    if (version !== desired.version) {
+      const record = desired.mirror(id.linkId, id.mirrorTopic)
+      const cut = record && cutOfMirror(desired, record)
+      topic = record && cut && cut.phase !== 'abandoned' ? topicInCut(cut, record) : undefined
+      version = desired.version
+    }
+    return topic && (topic.partitions[partition] ?? { start: 0, end: 0, sourceEpoch: -1 })
+  }
 }

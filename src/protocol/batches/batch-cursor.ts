@@ -68,6 +68,20 @@ export class BatchCursor {
     return this.#view.getBigInt64(this.position + at.producerId)
   }
 
+  /** V8 caches the text of small numbers, so this usually allocates nothing. */
+  get producerIdText(): string {
+    const isSmall = this.#view.getInt32(this.position + at.producerId) === 0
+    return String(isSmall ? this.#view.getUint32(this.position + at.producerId + 4) : this.producerId)
+  }
+
+  get producerEpoch(): number {
+    return this.#view.getInt16(this.position + at.producerEpoch)
+  }
+
+  get attributes(): number {
+    return this.#view.getInt16(this.position + at.attributes)
+  }
+
   get maxTimestamp(): bigint {
     return this.#view.getBigInt64(this.position + at.maxTimestamp)
   }

@@ -2,8 +2,10 @@
  * Control batches: end-transaction markers, built and read, and the raft control records by type. Used by log, replica
  * and link.
  */
+import type { BatchCursor } from './batch-cursor.ts'
 import { BatchError } from './batch-error.ts'
-import { type BatchHeader, isControl } from './batch-header.ts'
+import { type BatchHeader, isControl, readBatchHeader } from './batch-header.ts'
+import { attributeBit, HEADER_BYTES } from './batch-layout.ts'
 import { buildBatch } from './build-batch.ts'
 import { recordsIn } from './records-of.ts'
 
@@ -83,6 +85,26 @@ export function controlRecordsOf(buffer: Buffer, header: BatchHeader): ControlRe
 /** The first record of a control batch, undefined if the cleaner emptied it. Throws BatchError 'invalid-records'. */
 export const decodeControlRecord = (buffer: Buffer, header: BatchHeader): ControlRecord | undefined =>
   controlRecordsOf(buffer, header)[0]
+
+/** The same for the whole batch at a cursor. */
+export const controlRecordAt = (cursor: BatchCursor): ControlRecord | undefined =>
+  usualEndMarker(cursor) ?? decodeControlRecord(cursor.buffer, readBatchHeader(cursor.buffer, cursor.position))
+
+/** The record of an end marker as brokers write it. Its type and its coordinator epoch are -1 here. */
+const END_MARKER = [32, 0, 0, 0, 8, 0, 0, 0, -1, 12, 0, 0, -1, -1, -1, -1, 0]
+const END_MARKER_AT = { type: 8, coordinatorEpoch: 12 }
+
+/** Half the batches of a transactional topic can be markers, and this is much cheaper than decoding their records. */
+function usualEndMarker(cursor: BatchCursor): ControlRecord | undefined {
+  const { buffer, attributes, recordCount, sizeBytes, position, baseOffset: offset } = cursor
+  const isUsual = attributes === (attributeBit.control | attributeBit.transactional) && recordCount === 1
+  if (!isUsual || sizeBytes !== HEADER_BYTES + END_MARKER.length) return undefined
+  const start = position + HEADER_BYTES
+  if (!END_MARKER.every((byte, index) => byte < 0 || buffer[start + index] === byte)) return undefined
+  const type = controlTypeNames[buffer.readUInt8(start + END_MARKER_AT.type)]
+  if (type !== 'abort' && type !== 'commit') return undefined
+  return { type, offset, coordinatorEpoch: buffer.readInt32BE(start + END_MARKER_AT.coordinatorEpoch) }
+}
 
 function decodeControl(record: { offset: number; key: Buffer | null; value: Buffer | null }): ControlRecord {
   const { offset, key, value } = record
