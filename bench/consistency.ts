@@ -3,7 +3,7 @@
  * topic outside the set. One link runs without and with the set in turns.
  *
  * `npm run bench:consistency -- [--mode standalone|joined] [--rate N] [--producers N] [--no-offsets] [--runs N]
- * [--seconds N] [--warm-up SECONDS] [--profile]`
+ * [--seconds N] [--warm-up SECONDS] [--java] [--profile]`
  */
 import { ok, strictEqual } from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -15,8 +15,9 @@ import type { LinkData } from '../src/rest/schemas/links.ts'
 import { eventually } from '../test/support/eventually.ts'
 import type { LockstepNode } from '../test/support/lockstep-process.ts'
 import { Opened } from '../test/support/opened.ts'
+import { DirectLoad, SOURCE_PROPERTIES } from './consistency/direct-load.ts'
 import { preferCompilers } from './live/compilers.ts'
-import { type JavaLoad, startJavaLoad } from './live/live-load.ts'
+import { startJavaLoad } from './live/live-load.ts'
 import { awaitTopics, LiveSite, type Sample } from './live/live-site.ts'
 import { type Stretch, topSelfTimes } from './mirror/profile.ts'
 
@@ -33,8 +34,9 @@ const { values } = parseArgs({
     producers: { type: 'string', default: '50' },
     offsets: { type: 'boolean', default: true },
     runs: { type: 'string', default: '4' },
-    seconds: { type: 'string', default: '8' },
-    'warm-up': { type: 'string', default: '50' },
+    seconds: { type: 'string', default: '12' },
+    'warm-up': { type: 'string', default: '90' },
+    java: { type: 'boolean', default: false },
     profile: { type: 'boolean', default: false },
   },
 })
@@ -47,14 +49,17 @@ const OUTSIDE = { prefix: 'outside', topics: 1, partitions: 4 }
 const OUTSIDE_RATE = 100
 const GROUPS = values.offsets ? ['inside'] : []
 const SETS = JSON.stringify({ sets: [{ name: 'inside', topics: ['inside-*'], groups: GROUPS }] })
-const SETTLE_MS = 2000
-const POLL_MS = 50
+/** On two cores, the source's many threads would starve the single thread of the node. */
+const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1', 'group.coordinator.threads': '1' }
+/** A leader goes on noting batches for 10 seconds after the removal of a set. */
+const SETTLE_MS = { on: 3000, off: 11_000 }
+const POLL_MS = 125
 const WAIT = { timeoutMs: 180_000, intervalMs: 200 }
 
 const opened = new Opened()
 const folder = await mkdtemp(join(tmpdir(), 'lockstep-bench-profile-'))
 try {
-  const site = await LiveSite.start(opened)
+  const site = await LiveSite.start(opened, { ...FEW_THREADS, ...(!values.java && SOURCE_PROPERTIES) })
   const env = values.profile ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } : {}
   const [node] = await Promise.all([site.startNode(mode, env), site.createTopics(INSIDE), site.createTopics(OUTSIDE)])
   const copier = site.copierOf(mode, node)
@@ -62,21 +67,16 @@ try {
   await awaitTopics(copier.leader, INSIDE)
   await site.startLoad(copier, OUTSIDE)
   await site.load.setRate(OUTSIDE_RATE)
-  const load = await opened.add(
-    startJavaLoad(join(import.meta.dirname, 'consistency/TransactionLoad.java'), [
-      ...[site.source.cluster.bootstrap, INSIDE.prefix, `${INSIDE.topics}`, `${INSIDE.partitions}`],
-      ...[values.producers, values.rate, ...GROUPS],
-    ]),
-  )
-  await eventually(async () => ok(Number(await load.call()) > 0, 'no transaction has committed'), WAIT)
-  preferCompilers([...site.processesWith(copier), load.pid])
+  const commits = await startTransactions(site.source.cluster.bootstrap)
+  await eventually(async () => ok((await commits()) > 0, 'no transaction has committed'), WAIT)
+  preferCompilers(site.processesWith(copier))
   await Promise.all([useSet(site, node, true), pause(1000 * Number(values['warm-up']))])
 
   const rounds: { readonly off: Phase; readonly on: Phase }[] = []
   const ages: number[] = []
   const phase = async (hasSet: boolean): Promise<Phase> => {
     await useSet(site, node, hasSet)
-    const measured = await measure(load, () => site.sample(copier, seconds))
+    const measured = await measure(commits, () => site.sample(copier, seconds))
     // Polling costs the node CPU time, so it has a period of its own.
     if (hasSet) ages.push(...(await cutAges(node)))
     console.log(`${hasSet ? 'with' : 'without'} the set: ${textOf(measured)}`)
@@ -121,6 +121,20 @@ try {
   await rm(folder, { recursive: true, force: true })
 }
 
+/** Resolves to a function that returns the number of commits so far. */
+async function startTransactions(bootstrap: string): Promise<() => Promise<number>> {
+  const [producers, rate] = [Number(values.producers), Number(values.rate)]
+  if (!values.java) {
+    const direct = await opened.add(DirectLoad.start({ ...INSIDE, bootstrap, producers, rate, group: GROUPS[0] }))
+    return () => direct.commits()
+  }
+  const args = [bootstrap, INSIDE.prefix, INSIDE.topics, INSIDE.partitions, producers, rate, ...GROUPS].map(String)
+  const load = await opened.add(startJavaLoad(join(import.meta.dirname, 'consistency/TransactionLoad.java'), args))
+  await load.call()
+  preferCompilers([load.pid])
+  return async () => Number(await load.call())
+}
+
 /** The link syncs the group in both phases. */
 async function useSet(site: LiveSite, node: LockstepNode, hasSet: boolean): Promise<void> {
   const groupFilters = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
@@ -134,18 +148,18 @@ async function useSet(site: LiveSite, node: LockstepNode, hasSet: boolean): Prom
     const set = await describeSet(node)
     strictEqual(set?.state, hasSet ? 'CONSISTENT' : undefined, set?.reason ?? 'the set has not changed')
   }, WAIT)
-  await pause(SETTLE_MS)
+  await pause(hasSet ? SETTLE_MS.on : SETTLE_MS.off)
 }
 
 async function describeSet(node: LockstepNode): Promise<NonNullable<LinkData['consistency_sets']>[number] | undefined> {
   return ((await node.rest.call('GET', `/links/${LINK}`)) as LinkData).consistency_sets?.[0]
 }
 
-async function measure(load: JavaLoad, sample: () => Promise<Sample>): Promise<Phase> {
+async function measure(commits: () => Promise<number>, sample: () => Promise<Sample>): Promise<Phase> {
   const nowUs = (): number => Number(process.hrtime.bigint() / 1000n)
-  const [before, beganUs] = [Number(await load.call()), nowUs()]
+  const [before, beganUs] = [await commits(), nowUs()]
   const sampled = await sample()
-  const [after, endedUs] = [Number(await load.call()), nowUs()]
+  const [after, endedUs] = [await commits(), nowUs()]
   return { ...sampled, beganUs, endedUs, rate: (1e6 * (after - before)) / (endedUs - beganUs) }
 }
 

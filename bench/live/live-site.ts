@@ -62,9 +62,10 @@ export class LiveSite {
     this.load = load
   }
 
-  static async start(opened: Opened): Promise<LiveSite> {
+  static async start(opened: Opened, ofSource: Record<string, string> = {}): Promise<LiveSite> {
+    const properties = { ...BROKERS.properties, ...ofSource }
     const starts = [
-      startDistantSource(opened, { roundTripMs: ROUND_TRIP_MS, bytesPerSecond: 125e6 }, BROKERS),
+      startDistantSource(opened, { roundTripMs: ROUND_TRIP_MS, bytesPerSecond: 125e6 }, { ...BROKERS, properties }),
       opened.add(KafkaCluster.start(DESTINATION)),
       opened.add(openLiveLoad()),
     ] as const
