@@ -179,6 +179,7 @@ test('a cut that does not advance is reported after 30 seconds, and given up at 
   await run(fixture, 10)
   match(fixture.set.reason ?? '', /because orders-0 is 35 offsets behind the source/)
   deepEqual([codesOf(fixture).includes('CUT_STALLED'), fixture.ends('visibleEnd')], [true, [10, 11]])
+  match(JSON.stringify(fixture.engine.describeMirror('west', 'invoices').health), /records beyond the stalled cut/)
   await run(fixture, 10)
   assertNoCut(fixture, /did not advance for 40 s \(mirror.consistency.hold.max.ms\)/)
   fixture.source.stalled.clear()

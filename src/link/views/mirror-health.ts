@@ -170,7 +170,7 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
   if (commitBlocker !== undefined && reasonKind !== 'min-isr') return yield ['NOT_REPLICATED', commitBlocker]
   // The lag is then an effect, and its remedies would mislead.
   if (reason !== null || mirror.hasLinkOutage) return
-  const lagRemedy = report.limitedBy ? limitRemedies[report.limitedBy] : otherLagRemedy
+  const lagRemedy = report.limitedBy ? limitRemedies[report.limitedBy] : otherLagRemedy(mirror)
   if (inSync && unreplicatedMs >= UNREPLICATED_MS)
     yield [
       'BROKERS_BEHIND',
@@ -191,7 +191,10 @@ function* progressFindings(mirror: MirrorFacts, { replicas, report, leaderError 
     yield ['LAGGING', `a partition is ${counted(lag, 'record')} and ${durationText(lagMs)} behind. ${lagRemedy}`]
 }
 
-const otherLagRemedy = 'If the lag does not shrink, check bandwidth, throttles and source quotas'
+const otherLagRemedy = ({ conditions }: MirrorFacts): string =>
+  conditions.some(({ code }) => code === 'CUT_STALLED')
+    ? 'The lag includes the records beyond the stalled cut of its consistency set'
+    : 'If the lag does not shrink, check bandwidth, throttles and source quotas'
 const limitRemedies: Record<RateLimit, string> = {
   LINK_RATE_LIMIT: 'The link is at its rate limit. To catch up faster, raise mirror.max.bytes.per.second',
   SOURCE_QUOTA: "The source throttles the link. To catch up faster, raise the link's client quota at the source",

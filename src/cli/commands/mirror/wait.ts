@@ -40,12 +40,14 @@ async function followUntil(
 ): Promise<MirrorData[]> {
   const lines = new ProgressLines(context.terminal)
   const shown = new Set(isQuiet ? [] : topics)
+  let last: ReadonlyMap<string, MirrorData> | undefined
   try {
     const completed = await context.admin.waitForMirrors(link, action, topics, {
       timeoutMs,
       startMs,
       signal,
       onProgress: mirrors => {
+        last = mirrors
         const isPending = (name: string): boolean => mirrors.has(name) && mirrors.get(name)?.mirror_status !== 'STOPPED'
         if (isQuiet) for (const name of topics.filter(isPending)) shown.add(name)
         if (shown.size > 0)
@@ -64,7 +66,9 @@ async function followUntil(
     if (signal.aborted) throw new Interrupted(`\nStopped waiting. ${hint('list')}`)
     if (!(error instanceof MirrorWaitFailed)) throw error
     const { pending, failed } = error
-    const message = pending.length === 0 ? error.message : `${error.message}\nHint: ${hint(`describe ${pending[0]}`)}`
+    // Among topics that stop together, those without lag only wait for the others.
+    const blocker = pending.find(name => last?.get(name)?.max_lag) ?? pending[0]
+    const message = pending.length === 0 ? error.message : `${error.message}\nHint: ${hint(`describe ${blocker}`)}`
     throw pending.length + failed.length === topics.length ? new Error(message) : new PartlyFailed(message)
   }
 }
