@@ -349,7 +349,8 @@ const rows = {
   CUT_STALLED: {
     level: 'DEGRADED',
     words: 'held back at an old cut',
-    cause: 'The cut of a consistency set is 30 seconds old, so its mirrors show no new records.',
+    cause:
+      'The cut of a consistency set is 30 seconds old or has stopped at an unclean election, so its mirrors show no new records.',
     remedy: 'Remove the cause that the message names.',
     appliesTo: 'following',
     isAdvisory: true,

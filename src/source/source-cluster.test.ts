@@ -208,3 +208,14 @@ for (const [refusals, omitsUnreplicated] of [
     assert.equal((await read()).ends.length, 1)
     assert.equal(kafka.requests.filter(request => request.startsWith('ListOffsets')).length, 1)
   })
+
+test('with known metadata, the ends of some partitions take one request', async t => {
+  const { kafka, source, until } = await startBench(t)
+  kafka.addTopic('orders', [1, 1, 1])
+  const [known] = await during(until, source.describeTopics(['orders']))
+  const query = { includesUnreplicated: false, partitions: [2], known, signal: t.signal }
+  await during(until, source.topicEnds('orders', query))
+  kafka.requests.length = 0
+  assert.equal((await during(until, source.topicEnds('orders', query))).ends.length, 1)
+  assert.equal(kafka.requests.length, 1)
+})

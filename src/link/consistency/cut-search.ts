@@ -147,7 +147,10 @@ export class CutSearch {
     this.#readings = this.#readings.slice(held - 2)
     const offsetsOf = ({ ends }: Reading): number[] => ends.map(({ offset }) => offset)
     const found = this.#finder.find({ floor: offsetsOf(floor), horizon: offsetsOf(horizon), limit: offsetsOf(limit) })
-    if (found.kind === 'cut') return this.#recordOf(found.cut, floor, previous)
+    if (found.kind === 'cut') {
+      const offsetsEnds = this.#offsets.withPartitions(limit.ends.slice(this.partitions.length))
+      return { ...this.#recordOf(found.cut, floor, previous), offsetsEnds }
+    }
     this.waitingFor =
       found.kind === 'incomplete'
         ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'

@@ -160,8 +160,8 @@ export class LinkSets {
     const isChecked = check !== undefined && clock.monotonicMs() - check.atMs < CHECKED_MS
     const unknown = isChecked ? check.unknown : 'the link has not compared the logs with it recently'
     if (unknown !== undefined) return { state: 'UNKNOWN', reason: unknown, ...times }
-    const stalled = `the cut is ${durationText(times.cutAgeMs)} old, because ${reason}`
-    return { state: 'CONSISTENT', reason: cut?.reason ?? (times.cutAgeMs < STALLED_MS ? null : stalled), ...times }
+    const stalled = `the cut is ${durationText(times.cutAgeMs)} old, because ${cut?.reason ?? reason}`
+    return { state: 'CONSISTENT', reason: times.cutAgeMs < STALLED_MS && !cut?.reason ? null : stalled, ...times }
   }
 
   #groupsOf({ groups }: ConsistencySet): string[] {

@@ -16,7 +16,7 @@ import { outlineOf } from './outlines.ts'
 import { oldProducerError, SearchInterrupted, SetUnfit } from './search-errors.ts'
 import type { ReadTopic, SourceReader } from './source-reader.ts'
 
-const TOPIC = '__consumer_offsets'
+export const OFFSETS_TOPIC = '__consumer_offsets'
 const READ_BYTES = 1 << 20
 /** The record types of offset commits. Both have the same key. */
 const COMMIT_TYPE_MAX = 1
@@ -60,22 +60,28 @@ export class OffsetsReader {
   /** What a reading must include. */
   get topics(): ReadTopic[] {
     const partitions = this.#partitions?.map(({ partition }) => partition) ?? []
-    return partitions.length > 0 ? [{ name: TOPIC, partitions }] : []
+    return partitions.length > 0 ? [{ name: OFFSETS_TOPIC, partitions }] : []
+  }
+
+  /** Takes the high watermarks of `topics`. */
+  withPartitions(ends: readonly PartitionEnd[]): (PartitionEnd & { partition: number })[] {
+    return ends.map((end, index) => ({ partition: this.#partitions?.[index]?.partition ?? -1, ...end }))
   }
 
   /** Begins at the last stable offsets, and takes the older commits from OffsetFetch. Call it before the first reading. */
   async begin(signal: AbortSignal): Promise<void> {
     const { source, groups, finder, logsOf } = this.#options
     if (this.#partitions) return
-    const [topic] = await source.describeTopics([TOPIC], signal).catch(explain)
-    if (!topic) throw new Error(`the source has no topic ${TOPIC} yet, or the link may not describe it. ${GRANT}`)
+    const [topic] = await source.describeTopics([OFFSETS_TOPIC], signal).catch(explain)
+    if (!topic)
+      throw new Error(`the source has no topic ${OFFSETS_TOPIC} yet, or the link may not describe it. ${GRANT}`)
     const partitions = [...new Set(groups.map(group => partitionForKey(group, topic.partitions.length)))]
     const endsAt = (isolation: IsolationLevel): Promise<Map<number, number>> =>
-      source.listOffsets(TOPIC, partitions, { spec: 'latest', isolation, signal }).catch(explain)
+      source.listOffsets(OFFSETS_TOPIC, partitions, { spec: 'latest', isolation, signal }).catch(explain)
     const [starts, ends] = await Promise.all([endsAt('read_committed'), endsAt('read_uncommitted')])
     // ListOffsets needs only DESCRIBE, and an idle group would cause no other request that needs READ.
     await mapAll([...starts], ([partition, offset]) =>
-      source.readBatches(TOPIC, partition, { offset, maxBytes: 1, signal }).catch(explain),
+      source.readBatches(OFFSETS_TOPIC, partition, { offset, maxBytes: 1, signal }).catch(explain),
     )
     const { offsets, failures } = await source.groupOffsets(groups, signal)
     for (const failure of failures.values()) throw failure
@@ -102,7 +108,12 @@ export class OffsetsReader {
       while (read.position < (ends[index]?.offset ?? 0)) {
         const { partition, position: offset } = read
         const bytes = await source
-          .readBatches(TOPIC, partition, { offset, maxBytes: READ_BYTES, known: reader.known(TOPIC), signal })
+          .readBatches(OFFSETS_TOPIC, partition, {
+            offset,
+            maxBytes: READ_BYTES,
+            known: reader.known(OFFSETS_TOPIC),
+            signal,
+          })
           .catch(explain)
         // Another read may have begun once this one has been given up.
         signal.throwIfAborted()
@@ -126,7 +137,7 @@ export class OffsetsReader {
     if (kind === 'plain') finder.addCommitted(commits)
     // The partition also has the transactions of other applications.
     else if ((isMarker || commits.length > 0) && !finder.add(log, batch, commits))
-      throw oldProducerError(batch, `${TOPIC}-${read.partition}`)
+      throw oldProducerError(batch, `${OFFSETS_TOPIC}-${read.partition}`)
     read.position = end
   }
 
@@ -161,21 +172,22 @@ const outsideTopic = (group: string, topic: string): SetUnfit =>
 const plainCommit = (group: string): SetUnfit =>
   new SetUnfit(
     `the group ${JSON.stringify(group)} commits offsets outside transactions, so it would repeat records. ` +
-      'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set',
+      'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set. ' +
+      'If you have reset its offsets, wait a minute instead',
   )
 
 /** The election may have been unclean, and no mirror validates this log. */
 function assertSameLeader(read: ReadPartition, leaderEpoch = -1): void {
   if (leaderEpoch > read.leaderEpoch)
-    throw new SearchInterrupted(`${TOPIC}-${read.partition} has a new leader at the source`)
+    throw new SearchInterrupted(`${OFFSETS_TOPIC}-${read.partition} has a new leader at the source`)
 }
 
 const GRANT = "Grant the link's principal READ on that topic"
 
 const compacted = (partition: number): SearchInterrupted =>
-  new SearchInterrupted(`the source has compacted ${TOPIC}-${partition} before the link had read it`)
+  new SearchInterrupted(`the source has compacted ${OFFSETS_TOPIC}-${partition} before the link had read it`)
 
 function explain(error: unknown): never {
   const isDenied = error instanceof SourceError && error.failure === 'authorization'
-  throw isDenied ? new Error(`the link may not read ${TOPIC} at the source. ${GRANT}`) : error
+  throw isDenied ? new Error(`the link may not read ${OFFSETS_TOPIC} at the source. ${GRANT}`) : error
 }

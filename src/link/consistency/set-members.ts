@@ -71,6 +71,7 @@ export const recordOf = ({ linkId, set, mirrors }: SetMembers, phase: CutRecord[
   topics: mirrors.map(({ topicId, convertedMs }) => ({ topicId, convertedMs, partitions: [] })),
   commits: [],
   groups: set.groups.map(group => ({ group, offsets: [] })),
+  offsetsEnds: [],
 })
 
 export const isDecided = ({ phase }: CutRecord): boolean => phase === 'ended' || phase === 'abandoned'

@@ -13,6 +13,7 @@ import { cutStateRecord, tombstone } from '../state/records/record-codec.ts'
 import { cutKey } from '../state/records/state-key.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { CutSearch } from './cut-search.ts'
+import { OFFSETS_TOPIC } from './offsets-reader.ts'
 import { SearchInterrupted, SetUnfit } from './search-errors.ts'
 import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers } from './set-members.ts'
 import { SourceReader } from './source-reader.ts'
@@ -98,6 +99,7 @@ export class SetTracker {
     if (!this.#search?.isFor(members, link.source)) {
       this.#search = new CutSearch(members, link.source, this.#reader, clock)
       this.#readError = undefined
+      this.#reader.resume(OFFSETS_TOPIC, stored?.offsetsEnds ?? [])
     }
     const search = this.#search
     const halted = stored?.reason ?? haltOf(members, link.configs)
@@ -158,7 +160,7 @@ export class SetTracker {
 
   /** The source's own transactions may be split from now on, so no later cut may replace the stored one. */
   async #stopAtLoss(stored: CutRecord | undefined, loss: string): Promise<never> {
-    const reason = `${loss}. Fail over at the cut, or rename the set to continue with what the source has`
+    const reason = `${loss}. Fail over at the cut within ${HOLD_KEY}, or rename the set to continue with what the source has`
     if (stored?.phase === 'cut') await replaceCut(this.#parts, stored, { before: stored, next: { ...stored, reason } })
     this.#reader.loss = undefined
     throw new SearchInterrupted(loss)
@@ -205,7 +207,9 @@ export class SetTracker {
   async #store(before: CutRecord | undefined, next: CutRecord): Promise<void> {
     const { timeMs = 0 } = next
     const isRenewalDue = timeMs - (before?.timeMs ?? 0) >= RENEWAL_MS
-    const isKnown = !isRenewalDue && isDeepStrictEqual(before, { ...next, timeMs: before?.timeMs })
+    // The commits of other groups move `offsetsEnds`, which is no reason for a write.
+    const isKnown =
+      !isRenewalDue && isDeepStrictEqual(before, { ...next, timeMs: before?.timeMs, offsetsEnds: before?.offsetsEnds })
     if (!isKnown && !(await replaceCut(this.#parts, next, { before, next }))) return
     if (before?.phase === 'holding') this.#parts.logger.info('a consistency set has a cut', { set: next.set })
     this.confirmedMs = timeMs

@@ -51,6 +51,11 @@ export class SourceReader {
     return this.#described.get(topic)
   }
 
+  /** Takes the ends that an earlier link coordinator has read, unless this reader has newer ones. */
+  resume(topic: string, ends: readonly (PartitionEnd & { readonly partition: number })[]): void {
+    if (!this.#ends.has(topic)) this.#ends.set(topic, new Map(ends.map(end => [end.partition, end])))
+  }
+
   /** Calls must not overlap. It rejects with SetUnfit, SearchInterrupted, or an error that spoils only this reading. */
   async read(request: Request, topics: readonly ReadTopic[]): Promise<SourceEnds> {
     const { source, signal } = request

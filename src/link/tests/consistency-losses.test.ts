@@ -76,6 +76,19 @@ for (const [lost, elect] of Object.entries(elections))
     await assertFailsOverAt(fixture, [10, 11])
   })
 
+test('the cut stays if the source has lost commits of its group while the node was down', async t => {
+  const fixture = await start(t)
+  fixture.work(5)
+  await fixture.pass(5)
+  flush(fixture, 'orders', 'invoices')
+  fixture.writer.log(COMMITS).truncateTo(2)
+  fixture.source.groups.get('billing')?.set('orders/0', { offset: 10, metadata: '' })
+  await fixture.start()
+  await fixture.pass(10)
+  match(fixture.set.reason ?? '', /has lost offsets 2 to 3 of __consumer_offsets-1/)
+  await assertFailsOverAt(fixture, [15, 17])
+})
+
 test('the cut advances after a clean election, and after an unclean one once the set is renamed', async t => {
   const fixture = await start(t)
   for (const place of [INVOICES, COMMITS]) fixture.writer.log(place).leaderEpoch++

@@ -2,6 +2,7 @@
  * Records the consistent cut of one consistency set. It has the kind and version of the coordinator's no-op, whose body
  * earlier releases ignore.
  */
+import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { VisibleEnd } from '../../../core/visible-end.ts'
 import { array, int32, int64, string, struct, uuid } from '../../../protocol/schema/field.ts'
@@ -53,6 +54,8 @@ export interface CutRecord {
   readonly commits: readonly TransactionId[]
   /** By their names at the source. */
   readonly groups: readonly { readonly group: string; readonly offsets: readonly CutOffset[] }[]
+  /** The ends of the groups' partitions of `__consumer_offsets`. No mirror would notice that the source has lost them. */
+  readonly offsetsEnds: readonly (PartitionEnd & { readonly partition: number })[]
 }
 
 /** How a failover has ended one topic of a set. It is a field of the mirror's record. */
@@ -108,6 +111,7 @@ const table = message({
         offsets: array(struct({ topic: int32(), partition: int32(), offset: long(), metadata: string() })),
       }),
     ),
+    offsetsEnds: array(struct({ partition: int32(), offset: long(), leaderEpoch: int32() }), { tag: 0 }),
   },
 })
 
