@@ -3,7 +3,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
 import { coded } from '../../core/warnings.ts'
 import type { AlterMirrorRow, FailoverView, GroupSyncState, MirrorLagView } from '../api/engine-api.ts'
-import { finalConsistencyOf } from '../consistency/cut-report.ts'
+import { cutWarnings, finalConsistencyOf } from '../consistency/cut-report.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { wasFailedOver } from '../tasks/recovery/recovery-points.ts'
@@ -26,7 +26,11 @@ export function failoverView(
     timeMs: mirrors.length === 0 ? null : mirrors.reduce((max, { stateTimeMs }) => Math.max(max, stateTimeMs), 0),
     rows: mirrors.map(record => {
       const consistency = finalConsistencyOf(parts, record)
-      return { ...rowOf(record), ...(consistency && { consistency }), lags: lagsOf(record) }
+      const row = { ...rowOf(record), lags: lagsOf(record) }
+      if (!consistency) return row
+      // The failover of a set can end after the response whose warnings are stored.
+      const others = row.warnings?.filter(({ code }) => code !== 'CUT_NOT_USED' && code !== 'RECORDS_EXPORTED') ?? []
+      return { ...row, consistency, warnings: [...cutWarnings(consistency), ...others] }
     }),
   }
 }

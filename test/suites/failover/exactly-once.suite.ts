@@ -1,6 +1,7 @@
 /**
  * Java transfers and Kafka Streams applications lose their source at random moments, and fail over in consistency sets.
- * Java consumers then check the books and the counts. LOCKSTEP_ROUNDS is the number of failovers.
+ * Java consumers then check the books and the counts. LOCKSTEP_ROUNDS is the number of failovers, and
+ * LOCKSTEP_FIRST_WAVE skips the waves before that one.
  */
 import { deepEqual, ok } from 'node:assert/strict'
 import { before, test } from 'node:test'
@@ -35,7 +36,7 @@ before(async () => {
   if (skip) return
   console.log(`seed ${seed}`)
   const banks = Math.ceil(chosenRounds(20) / MODES.length)
-  for (let wave = 0; wave * BANKS_MAX < banks; wave++) {
+  for (let wave = Number(process.env['LOCKSTEP_FIRST_WAVE'] ?? 0); wave * BANKS_MAX < banks; wave++) {
     const conditions = CONDITIONS[wave % CONDITIONS.length]
     ok(conditions)
     const plan = { ...conditions, banks: Math.min(BANKS_MAX, banks - wave * BANKS_MAX) }

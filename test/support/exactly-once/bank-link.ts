@@ -1,5 +1,5 @@
 /** The link that mirrors one bank to one destination: its creation, its failover, and the audit afterwards. */
-import { equal, ok } from 'node:assert/strict'
+import { equal, match, ok } from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { batchesIn, completeBytes } from '../../../src/protocol/batches/batch-iteration.ts'
@@ -91,13 +91,21 @@ export class BankLink {
       }, POLL)
   }
 
-  /** The request is repeated while the cluster recovers from the loss of a node. */
+  /**
+   * The request is repeated while the cluster recovers from the loss of a node. The next link coordinator completes an
+   * interrupted failover by itself, and the result is then in the report.
+   */
   async failOver(): Promise<void> {
     const body = { mirror_topic_names: this.topics }
     this.#rows = await eventually(async () => {
       const { data } = (await this.#call('POST', '/mirrors:failover', body)) as AlterMirrorsResponse
-      for (const row of data) equal(row.error_message, null, `${this.name}: ${row.error_message}`)
-      return data
+      const errors = data.flatMap(row => row.error_message ?? [])
+      if (errors.length === 0) return data
+      console.log(`${this.name}: ${errors[0]}`)
+      for (const error of errors) match(error, /has already stopped its mirror/)
+      const report = (await this.#call('GET', '/failover-report')) as { data: AlterRow[] }
+      equal(report.data.length, this.topics.length)
+      return report.data
     }, POLL)
   }
 

@@ -247,6 +247,12 @@ export class EngineHistory {
     equal(rows.filter(({ consistency }) => consistency).length, TOPICS.length, 'a topic has no report of its set')
     if ([...rows, ...responses].some(({ consistency }) => consistency?.isConsistent))
       ok(problem === undefined, `the failover is reported as consistent, but ${problem}`)
+    for (const { consistency, warnings = [] } of rows)
+      equal(
+        warnings.some(({ code }) => code === 'CUT_NOT_USED'),
+        !consistency?.isConsistent,
+        'a warning is wrong',
+      )
     const reason = rows.find(({ consistency }) => consistency?.reason)?.consistency?.reason
     ok(!(reason && this.#mustKeepCut && this.#isSteady), `a steady set has fallen back: ${reason}`)
     this.#count(reason ? 'fallbacks' : 'consistent failovers')
