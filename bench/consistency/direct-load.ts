@@ -62,7 +62,7 @@ export class DirectLoad {
     this.#plan = plan
     this.#connection = connection
     this.#markers = new Batcher(
-      async ended => {
+      async (ended): Promise<readonly unknown[]> => {
         const markers = ended.map(({ producerId, producerEpoch, places }) => ({
           producerId,
           producerEpoch: producerEpoch + 1,
