@@ -3,7 +3,14 @@
 import { Backoff } from '../core/backoff.ts'
 import type { Batcher } from '../core/batcher.ts'
 import type { Clock } from '../core/clock.ts'
-import type { EndsQuery, OffsetSpec, SourcePartition, SourceTopic, TopicEnds } from '../core/cluster-metadata.ts'
+import {
+  type EndsQuery,
+  type OffsetSpec,
+  partitionOf,
+  type SourcePartition,
+  type SourceTopic,
+  type TopicEnds,
+} from '../core/cluster-metadata.ts'
 import type { Random } from '../core/random.ts'
 import { SourceError } from '../core/source-error.ts'
 import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
@@ -21,7 +28,6 @@ import {
 import { sharedDelay } from './shared-requests.ts'
 import { sourceErrorOf } from './source-error-of.ts'
 import { expiredBelow, type SearchedLog, searchByTime } from './time-search.ts'
-import { partitionOf } from './topic-directory.ts'
 
 export interface SourcePartitionsOptions {
   readonly client: BrokerClient

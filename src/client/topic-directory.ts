@@ -1,7 +1,7 @@
 /** A self-refreshing metadata cache of the topics that are being fetched. The fetcher finds their leaders in it. */
 import { Backoff } from '../core/backoff.ts'
 import type { Clock, Timer } from '../core/clock.ts'
-import type { SourcePartition, SourceTopic } from '../core/cluster-metadata.ts'
+import type { SourcePartition } from '../core/cluster-metadata.ts'
 import type { Random } from '../core/random.ts'
 import type { SourceError } from '../core/source-error.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
@@ -144,10 +144,4 @@ export function withoutOlderEpochs(response: TopicResult, known: TopicResult | u
     return old && old.leaderEpoch > partition.leaderEpoch ? old : partition
   }
   return { kind: 'present', topic: { ...response.topic, partitions: response.topic.partitions.map(newer) } }
-}
-
-/** A partition of the topic, if it has it. Partitions are sorted, and usually complete. */
-export function partitionOf(topic: SourceTopic, partition: number): SourcePartition | undefined {
-  const guess = topic.partitions[partition]
-  return guess?.partition === partition ? guess : topic.partitions.find(found => found.partition === partition)
 }

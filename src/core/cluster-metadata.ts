@@ -59,3 +59,9 @@ export interface EndsQuery {
 }
 
 export type OffsetSpec = 'earliest' | 'latest' | { readonly timestampMs: bigint }
+
+/** A partition of the topic, if it has it. Partitions are sorted, and usually complete. */
+export function partitionOf(topic: SourceTopic, partition: number): SourcePartition | undefined {
+  const guess = topic.partitions[partition]
+  return guess?.partition === partition ? guess : topic.partitions.find(found => found.partition === partition)
+}

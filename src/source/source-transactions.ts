@@ -5,7 +5,7 @@ import { describeProducers, type ProducerState } from '../client/partition-reque
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { type Connections, perBroker } from '../client/shared-requests.ts'
 import { sourceErrorOf } from '../client/source-error-of.ts'
-import { partitionOf } from '../client/topic-directory.ts'
+import { partitionOf } from '../core/cluster-metadata.ts'
 import type {
   DescribedTransactions,
   SourceFailure,

@@ -1,9 +1,9 @@
 /** The destination adapter of client mode, which reaches the cluster only through its client port. */
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { partitionOf } from '../../client/topic-directory.ts'
 import { describeClientQuotas, describeScramUsers } from '../../client/user-requests.ts'
 import type { Clock } from '../../core/clock.ts'
+import { partitionOf } from '../../core/cluster-metadata.ts'
 import type { DeletionLog } from '../../core/deletion-log.ts'
 import { condition } from '../../core/health-reasons.ts'
 import type { Logger } from '../../core/logger.ts'

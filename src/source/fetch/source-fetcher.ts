@@ -2,7 +2,8 @@
 
 import type { SourcePartitions } from '../../client/leader-requests.ts'
 import { sourceErrorForCode } from '../../client/source-error-of.ts'
-import { type DirectoryListener, partitionOf, type TopicDirectory } from '../../client/topic-directory.ts'
+import type { DirectoryListener, TopicDirectory } from '../../client/topic-directory.ts'
+import { partitionOf } from '../../core/cluster-metadata.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { FetchSink, RateLimit, SourceError, SourceFetcher, SourceTopic } from '../../link/ports/index.ts'
 import { Backfill } from './backfill.ts'

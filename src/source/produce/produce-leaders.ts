@@ -1,6 +1,7 @@
 /** Finds the source's leader for a forwarded batch, from a metadata cache of the topics that are being written. */
-import { type DirectoryListener, partitionOf, type TopicDirectory } from '../../client/topic-directory.ts'
+import type { DirectoryListener, TopicDirectory } from '../../client/topic-directory.ts'
 import type { Clock } from '../../core/clock.ts'
+import { partitionOf } from '../../core/cluster-metadata.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
