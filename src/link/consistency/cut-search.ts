@@ -5,24 +5,24 @@
 import type { Clock } from '../../core/clock.ts'
 import { counted } from '../../core/counted.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
-import type { SourceCluster } from '../ports/index.ts'
+import { type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Cut, CutFinder } from './cut-finder.ts'
 import { OffsetsReader } from './offsets-reader.ts'
 import { oldProducerError, SearchInterrupted } from './search-errors.ts'
 import { recordOf, type SetMembers } from './set-members.ts'
-import type { SourceEnds, SourceReader } from './source-reader.ts'
+import type { SourceReader, SourceReadings } from './source-reader.ts'
 
-/** Beyond it, a new reading replaces the newest one. Any three readings in order give a valid cut. */
-const READINGS_MAX = 200
+/** Beyond it, a new round replaces the newest one. */
+const ROUNDS_MAX = 60
 /** Bounds the finder's memory. A larger backlog has no cut until the mirrors have caught up. */
 const BATCHES_MAX = 300_000
 
 /** The index of its lists is the finder's log. */
-interface Reading extends SourceEnds {
+interface Round extends SourceReadings {
   readonly timeMs: number
-  /** The source's log start offsets from before the reading. */
+  /** The source's log start offsets from before the readings. */
   readonly starts: readonly number[]
 }
 
@@ -41,6 +41,8 @@ export class CutSearch {
   readonly partitions: readonly SetPartition[]
   /** What the next cut waits for. */
   waitingFor = 'the link is looking for the first cut, which takes a few seconds'
+  /** True if the next readings should not wait for their turn, because no earlier ones can give a cut. */
+  needsReadings = true
   readonly #members: SetMembers
   readonly #source: SourceCluster
   readonly #reader: SourceReader
@@ -49,8 +51,9 @@ export class CutSearch {
   readonly #offsets: OffsetsReader
   /** The last ones. */
   #outlines: readonly PartitionOutline[] | undefined
-  #readings: Reading[] = []
-  #quietReadings = 0
+  /** Those that the mirrors do not hold yet. */
+  #rounds: Round[] = []
+  #newest: Round | undefined
 
   constructor(members: SetMembers, source: SourceCluster, reader: SourceReader, clock: Clock) {
     this.#members = members
@@ -84,9 +87,9 @@ export class CutSearch {
     return this.#outlines !== undefined
   }
 
-  /** True if the source has not changed for three readings. */
-  get isIdle(): boolean {
-    return this.#quietReadings >= 3
+  /** True if a cut may be found before the next readings are due. */
+  get isPending(): boolean {
+    return this.needsReadings || this.#rounds.length > 0
   }
 
   get requests(): OutlineRequest[] {
@@ -113,8 +116,9 @@ export class CutSearch {
     if (this.#finder.size > BATCHES_MAX) throw new SearchInterrupted('the mirrors are far behind the source')
   }
 
-  /** Takes one reading. Calls must not overlap. */
+  /** Takes the readings for one cut. Calls must not overlap. */
   async read(signal: AbortSignal): Promise<void> {
+    this.needsReadings = false
     await this.#offsets.begin(signal)
     const timeMs = Math.floor(this.#clock.nowMs())
     const starts = this.#outlines?.map(({ sourceLogStart }) => sourceLogStart) ?? []
@@ -123,34 +127,31 @@ export class CutSearch {
       partitions: [...each.startOffsets.keys()],
     }))
     const request = { source: this.#source, members: this.#members, signal }
-    const { ends, hasAllTopics } = await this.#reader.read(request, [...topics, ...this.#offsets.topics])
-    const last = this.#readings.at(-1)
-    const shrunk = ends.findIndex(({ offset }, log) => offset < (last?.ends[log]?.offset ?? 0))
-    if (shrunk >= 0) throw new SearchInterrupted(`the source has lost records of ${this.#nameOf(shrunk)}`)
-    this.#quietReadings = ends.every(({ offset }, log) => offset === last?.ends[log]?.offset)
-      ? this.#quietReadings + 1
-      : 0
-    this.#readings = [...this.#readings.slice(0, READINGS_MAX - 1), { timeMs, ends, starts, hasAllTopics }]
-    await this.#offsets.readTo(ends.slice(this.partitions.length), signal)
+    const readings = await this.#reader.read(request, [...topics, ...this.#offsets.topics]).catch(error => {
+      // A new search checks the permissions, and names the one that is missing.
+      if (error instanceof SourceError && error.failure === 'authorization') throw new SearchInterrupted(error.message)
+      throw error
+    })
+    let before = this.#newest?.limit ?? []
+    for (const offsets of [readings.floor, readings.horizon, readings.limit]) {
+      const shrunk = offsets.findIndex((offset, log) => offset < (before[log] ?? 0))
+      if (shrunk >= 0) throw new SearchInterrupted(`the source has lost records of ${this.#nameOf(shrunk)}`)
+      before = offsets
+    }
+    this.#newest = { ...readings, timeMs, starts }
+    this.#rounds = [...this.#rounds.slice(0, ROUNDS_MAX - 1), this.#newest]
+    await this.#offsets.readTo(readings.ends.slice(this.partitions.length), signal)
   }
 
-  /** The next cut, if the mirrors hold a further reading. */
+  /** The next cut, if the mirrors hold the readings of a further round. */
   find(previous: CutRecord | undefined): CutRecord | undefined {
-    const lagging = this.#readings.findIndex(reading => this.#laggard(reading) >= 0)
-    // A transaction can write to a new topic of a prefix, so the limit must come with a listing of the topics.
-    const held =
-      1 + this.#readings.findLastIndex((each, index) => each.hasAllTopics && (lagging < 0 || index < lagging))
-    const next = this.#readings[lagging]
-    if (next) this.waitingFor = this.#lagText(next)
-    const [floor, horizon, limit] = this.#readings.slice(Math.max(0, held - 3), held)
-    if (!floor || !horizon || !limit) return undefined
-    this.#readings = this.#readings.slice(held - 2)
-    const offsetsOf = ({ ends }: Reading): number[] => ends.map(({ offset }) => offset)
-    const found = this.#finder.find({ floor: offsetsOf(floor), horizon: offsetsOf(horizon), limit: offsetsOf(limit) })
-    if (found.kind === 'cut') {
-      const offsetsEnds = this.#offsets.withPartitions(limit.ends.slice(this.partitions.length))
-      return { ...this.#recordOf(found.cut, floor, previous), offsetsEnds }
-    }
+    const lagging = this.#rounds.find(round => this.#laggard(round) >= 0)
+    if (lagging) this.waitingFor = this.#lagText(lagging)
+    const round = this.#rounds.splice(0, lagging ? this.#rounds.indexOf(lagging) : ROUNDS_MAX).at(-1)
+    if (!round) return undefined
+    const found = this.#finder.find(round)
+    if (found.kind === 'cut') return this.#recordOf(found.cut, round, previous)
+    this.needsReadings = found.kind === 'incomplete' && !lagging
     this.waitingFor =
       found.kind === 'incomplete'
         ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
@@ -163,9 +164,9 @@ export class CutSearch {
    * The first log that lacks a part of the reading, or -1. After an unclean election, the same offsets have other records.
    * A mirror therefore counts only if its leader is that of the reading, or a later one that the reader has checked.
    */
-  #laggard({ ends }: Reading): number {
+  #laggard({ ends }: Round): number {
     const { positions } = this.#offsets
-    const newest = this.#readings.at(-1)?.ends
+    const newest = this.#newest?.ends
     return ends.findIndex(({ offset, leaderEpoch }, log) => {
       const outline = this.#outlines?.[log]
       if (!outline) return (positions[log - this.partitions.length] ?? 0) < offset
@@ -175,17 +176,21 @@ export class CutSearch {
     })
   }
 
-  #lagText(reading: Reading): string {
-    const log = this.#laggard(reading)
+  #lagText(round: Round): string {
+    const log = this.#laggard(round)
     const outline = this.#outlines?.[log]
     if (!outline) return "the link is reading the groups' commits at the source"
-    const lag = (this.#readings.at(-1)?.ends[log]?.offset ?? 0) - outline.end
+    const lag = (this.#newest?.limit[log] ?? 0) - outline.end
     const state =
       lag > 0 ? `is ${counted(lag, 'offset')} behind the source` : 'has not been fetched from its leader yet'
     return `${this.#nameOf(log)} ${state}. Let it catch up`
   }
 
-  #recordOf({ logs, commits, offsets }: Cut, { timeMs, starts }: Reading, previous: CutRecord | undefined): CutRecord {
+  #recordOf(
+    { logs, commits, offsets }: Cut,
+    { timeMs, starts, ends }: Round,
+    previous: CutRecord | undefined,
+  ): CutRecord {
     const empty = recordOf(this.#members, 'cut')
     const all = logs.map(({ neededFrom, stableEnd, end, aborts }, log) => {
       const { topic = -1, partition = -1 } = this.partitions[log] ?? {}
@@ -207,6 +212,7 @@ export class CutSearch {
           return topic === undefined || partition === undefined ? [] : { topic, partition, offset, metadata }
         }),
       })),
+      offsetsEnds: ends.slice(this.partitions.length),
     }
   }
 

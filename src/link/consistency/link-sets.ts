@@ -30,8 +30,9 @@ export interface LinkWithSets {
   mirror(mirrorTopic: string): MirrorTopic | undefined
 }
 
-/** A cut is three to five rounds old. */
-const ROUND_MS = { busy: 300, idle: 1000, min: 20, off: 60_000 }
+/** Each round stores one cut. The mirrors often lack its last records at first, so rechecks follow. */
+const ROUND_MS = 750
+const PAUSE_MS = { recheck: 100, min: 20, off: 60_000 }
 const STALLED_MS = 30_000
 /** An older comparison of the logs with the cut counts as unknown. */
 const CHECKED_MS = 10_000
@@ -43,7 +44,7 @@ export class LinkSets {
   readonly #trackers = new Map<string, SetTracker>()
   readonly #seenAbandoned = new WeakSet<CutRecord>()
   #term: number | undefined
-  #begunMs = 0
+  #roundDueMs = 0
   /** As of one version of the state, because the health of every mirror reads them. */
   #members: { readonly version: number; readonly bySet: Map<ConsistencySet, SetMembers> } | undefined
 
@@ -64,32 +65,40 @@ export class LinkSets {
   readonly isConfigured = (): boolean => this.#sets.length + this.#parts.desired.cutsOf(this.#link.linkId).length > 0
 
   readonly periodMs = (): number => {
-    if (!this.isConfigured() || !this.#parts.coordinates()) return ROUND_MS.off
-    const roundMs = this.#trackers.values().every(({ isIdle }) => isIdle) ? ROUND_MS.idle : ROUND_MS.busy
-    return Math.max(ROUND_MS.min, roundMs - (this.#parts.clock.monotonicMs() - this.#begunMs))
+    if (!this.isConfigured() || !this.#parts.coordinates()) return PAUSE_MS.off
+    const untilRoundMs = Math.max(PAUSE_MS.min, this.#roundDueMs - this.#parts.clock.monotonicMs())
+    const isPending = this.#trackers.values().some(({ isPending }) => isPending)
+    return isPending ? Math.min(PAUSE_MS.recheck, untilRoundMs) : untilRoundMs
   }
 
   async work(source: SourceCluster, signal: AbortSignal): Promise<TaskError[]> {
     const { desired, clock } = this.#parts
     const { linkId, configs } = this.#link
     const sets = this.#sets
-    this.#begunMs = clock.monotonicMs()
+    const isRecheck = clock.monotonicMs() < this.#roundDueMs - PAUSE_MS.min
+    if (!isRecheck) this.#roundDueMs = clock.monotonicMs() + ROUND_MS
     for (const name of this.#trackers.keys()) if (!sets.some(set => set.name === name)) this.#trackers.delete(name)
-    for (const before of desired.cutsOf(linkId))
+    for (const before of isRecheck ? [] : desired.cutsOf(linkId))
       if (this.#isObsolete(before)) await replaceCut(this.#parts, before, { before, next: undefined })
-    const link = { source, configs, collect: (requests: readonly OutlineRequest[]) => this.#collect(requests) }
+    const link = {
+      source,
+      configs,
+      isRecheck,
+      collect: (requests: readonly OutlineRequest[]) => this.#collect(requests),
+    }
     const errors = await mapAll(sets, async set => {
+      const tracker = this.tracker(set.name)
+      if (isRecheck && !tracker.isPending) return []
+      tracker.isPending = false
       const members = this.#membersOf(set)
       const cut = desired.cut(linkId, set.name)
       // A failover needs the cut, or the reason for its absence, as it is now.
       if ((cut && isDecided(cut)) || members.mirrors.some(({ stopping }) => stopping)) return []
       if (members.mirrors.length === 0 && !cut) return []
-      return await this.tracker(set.name)
-        .round(members, link, signal)
-        .then(
-          () => [],
-          error => [taskErrorOf(error)],
-        )
+      return await tracker.round(members, link, signal).then(
+        () => [],
+        error => [taskErrorOf(error)],
+      )
     })
     return errors.flat()
   }

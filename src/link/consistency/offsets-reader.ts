@@ -4,7 +4,7 @@
  */
 import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
 import { mapAll } from '../../core/bounded-work.ts'
-import type { PartitionEnd } from '../../core/cluster-metadata.ts'
+import { type PartitionEnd, partitionOf } from '../../core/cluster-metadata.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
 import { recordsIn } from '../../protocol/batches/records-of.ts'
@@ -63,11 +63,6 @@ export class OffsetsReader {
     return partitions.length > 0 ? [{ name: OFFSETS_TOPIC, partitions }] : []
   }
 
-  /** Takes the high watermarks of `topics`. */
-  withPartitions(ends: readonly PartitionEnd[]): (PartitionEnd & { partition: number })[] {
-    return ends.map((end, index) => ({ partition: this.#partitions?.[index]?.partition ?? -1, ...end }))
-  }
-
   /** Begins at the last stable offsets, and takes the older commits from OffsetFetch. Call it before the first reading. */
   async begin(signal: AbortSignal): Promise<void> {
     const { source, groups, finder, logsOf } = this.#options
@@ -95,7 +90,7 @@ export class OffsetsReader {
     this.#partitions = [...starts].map(([partition, position]) => ({
       partition,
       position,
-      leaderEpoch: topic.partitions[partition]?.leaderEpoch ?? -1,
+      leaderEpoch: partitionOf(topic, partition)?.leaderEpoch ?? -1,
       newFrom: ends.get(partition) ?? position,
     }))
   }
@@ -104,7 +99,7 @@ export class OffsetsReader {
   async readTo(ends: readonly PartitionEnd[], signal: AbortSignal): Promise<void> {
     const { source, reader, firstLog } = this.#options
     await mapAll([...(this.#partitions ?? []).entries()], async ([index, read]) => {
-      assertSameLeader(read, ends[index]?.leaderEpoch)
+      if (ends[index]?.leaderEpoch !== read.leaderEpoch) throw newLeader(read.partition)
       while (read.position < (ends[index]?.offset ?? 0)) {
         const { partition, position: offset } = read
         const bytes = await source
@@ -128,7 +123,7 @@ export class OffsetsReader {
 
   #add(log: number, read: ReadPartition, cursor: BatchCursor): void {
     const { finder } = this.#options
-    assertSameLeader(read, cursor.leaderEpoch)
+    if (cursor.leaderEpoch > read.leaderEpoch) throw newLeader(read.partition)
     const batch = outlineOf(cursor, read.position)
     if (!batch) throw compacted(read.partition)
     const [kind, first, end] = batch
@@ -177,10 +172,8 @@ const plainCommit = (group: string): SetUnfit =>
   )
 
 /** The election may have been unclean, and no mirror validates this log. */
-function assertSameLeader(read: ReadPartition, leaderEpoch = -1): void {
-  if (leaderEpoch > read.leaderEpoch)
-    throw new SearchInterrupted(`${OFFSETS_TOPIC}-${read.partition} has a new leader at the source`)
-}
+const newLeader = (partition: number): SearchInterrupted =>
+  new SearchInterrupted(`${OFFSETS_TOPIC}-${partition} has a new leader at the source`)
 
 const GRANT = "Grant the link's principal READ on that topic"
 

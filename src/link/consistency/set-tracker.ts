@@ -23,6 +23,8 @@ export type TrackerParts = Pick<EngineParts, 'desired' | 'journal' | 'linkChange
 export interface TrackedLink {
   readonly source: SourceCluster
   readonly configs: LinkConfigs
+  /** True between two rounds, when the link checks only whether a pending cut can be found. */
+  readonly isRecheck: boolean
   /** Resolves to the outlines in the order of the requests, with undefined where no node has responded. */
   collect(requests: readonly OutlineRequest[]): Promise<(PartitionOutline | undefined)[]>
 }
@@ -47,6 +49,8 @@ export class SetTracker {
   check: { readonly atMs: number; readonly damage?: string | undefined; readonly unknown?: string } | undefined
   /** The time of the last cut that was found, which is not stored if it equals the one before. */
   confirmedMs = 0
+  /** True if a recheck may find a cut. The caller clears it. */
+  isPending = false
   readonly #parts: TrackerParts
   readonly #reader: SourceReader
   #search: CutSearch | undefined
@@ -62,10 +66,6 @@ export class SetTracker {
   constructor(parts: TrackerParts) {
     this.#parts = parts
     this.#reader = new SourceReader(parts.clock)
-  }
-
-  get isIdle(): boolean {
-    return this.#search?.isIdle ?? true
   }
 
   /** Rejects only if the link state cannot be written. */
@@ -103,7 +103,8 @@ export class SetTracker {
     }
     const search = this.#search
     const halted = stored?.reason ?? haltOf(members, link.configs)
-    if (search.hasBegun && halted === undefined) await this.#read(search, signal)
+    const isDue = this.#reader.isDue && (!link.isRecheck || search.needsReadings)
+    if (isDue && search.hasBegun && halted === undefined) await this.#read(search, signal)
     const outlines = await link.collect(search.requests)
     this.#compare(search, stored, outlines)
     if (this.check?.damage !== undefined && outlines.some(outline => outline?.cannotRefillCut))
@@ -123,6 +124,7 @@ export class SetTracker {
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
+    this.isPending = search.isPending && halted === undefined && error === undefined && !paused
     if (!found?.timeMs || this.#unfit) return
     if (stored) {
       assertKeepsOffsets(members, stored, found)
@@ -141,6 +143,7 @@ export class SetTracker {
     }
     await this.#store(undefined, recordOf(members, 'holding'))
     this.#search = undefined
+    this.isPending = true
   }
 
   /** A slow reading goes on in the background. */

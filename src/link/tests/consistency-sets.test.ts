@@ -171,6 +171,30 @@ test('a set has no cut if its group is not synced, or if the link may not read t
   await fixture.engine.stop()
 })
 
+test('a set keeps its cut and names the permission if the source revokes it during a search', async () => {
+  const fixture = await SetFixture.start()
+  fixture.source.unreadable.add(OFFSETS_TOPIC)
+  await run(fixture, 35)
+  equal(fixture.set.state, 'CONSISTENT')
+  match(fixture.set.reason ?? '', /Grant the link's principal READ/)
+  await fixture.engine.stop()
+})
+
+test('a busy set stores one cut in each round, without waiting a round for its last records', async () => {
+  const fixture = await SetFixture.start()
+  const times = new Set()
+  let oldestMs = 0
+  for (let passedMs = 0; passedMs < 7500; passedMs += 50) {
+    await fixture.source.deliver()
+    fixture.work(1)
+    await fixture.clock.advance(50)
+    times.add(fixture.set.cutTimeMs)
+    oldestMs = Math.max(oldestMs, fixture.set.cutAgeMs ?? Infinity)
+  }
+  ok(times.size <= 11 && oldestMs <= 850, `${times.size} cuts were up to ${oldestMs} ms old`)
+  await fixture.engine.stop()
+})
+
 test('a cut that does not advance is reported after 30 seconds, and given up at the limit', async () => {
   const fixture = await SetFixture.start({ [HOLD_KEY]: '40000' })
   fixture.source.stalled.add('orders')

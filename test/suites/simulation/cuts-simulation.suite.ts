@@ -6,8 +6,8 @@ import { testHistories } from '../../support/simulation/histories.ts'
 
 testHistories('applications that restart at a cut count every input exactly once', 'simulate:cuts', {
   count: 12,
-  // Seed 5 has no set, seed 6 tears a cut that the source has compacted, and seed 27 has new producer ids.
-  kept: [1, 5, 6, 27],
+  // These reach every count below, whatever the new seeds do. Seed 9 has no set, and seed 14 falls back.
+  kept: [1, 9, 14],
   exercises: [
     'cuts that commit an open transaction',
     'results of kind blocked',

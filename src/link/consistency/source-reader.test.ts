@@ -1,0 +1,49 @@
+/** The order of a round's requests, and the readings that a change of leader spoils. */
+import { deepEqual, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { systemClock } from '../../core/clock.ts'
+import { SourceReader } from './source-reader.ts'
+
+/** `epochs` are those of the three ListOffsets responses, and of the Metadata response. */
+function read(epochs: number[], events: string[] = []) {
+  let readings = 0
+  const source = {
+    async topicEnds() {
+      const reading = readings++
+      events.push('request')
+      await turn()
+      events.push('response')
+      return { ends: [{ offset: 10 + reading, leaderEpoch: epochs[reading] }] }
+    },
+    async describeTopics() {
+      events.push('metadata')
+      return [{ name: 'orders', partitions: [{ partition: 2, leaderEpoch: epochs[3] }] }]
+    },
+  }
+  const request = {
+    source,
+    members: { set: { topics: ['orders'] }, mirrors: [] },
+    signal: new AbortController().signal,
+  }
+  return new SourceReader(systemClock).read(request as never, [{ name: 'orders', partitions: [2] }])
+}
+
+test('each reading begins after the one before has ended, and Metadata follows the second', async () => {
+  const events: string[] = []
+  deepEqual(await read([4, 4, 4, 4], events), {
+    floor: [10],
+    horizon: [11],
+    limit: [12],
+    ends: [{ partition: 2, offset: 12, leaderEpoch: 4 }],
+  })
+  deepEqual(events, ['request', 'response', 'request', 'response', 'request', 'metadata', 'response'])
+})
+
+for (const [name, epochs] of Object.entries({
+  'a new leader after the first reading': [4, 5, 5, 5],
+  'a new leader that Metadata does not know yet': [4, 4, 5, 4],
+  'a deposed leader in the second reading': [5, 4, 5, 4],
+  'a deposed leader in all readings': [4, 4, 4, 5],
+}))
+  test(`${name} spoils the round`, () => rejects(read(epochs), /the leader of orders-2 is changing/))
