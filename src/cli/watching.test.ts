@@ -81,6 +81,38 @@ test('waiting ends with the topics that fail, and says so', async t => {
   strictEqual((await lockstepAt(url, ['mirror', 'failover', 'x', '--link', 'west', '--wait=soon'])).code, 2)
 })
 
+test('the hint after a timeout names the topic that lags, and not one that waits for it', async t => {
+  const row = { error_code: null, open_transactions: 0, groups_behind: [], groups_in_use: [], mirror_lags: [] }
+  const data = ['idle', 'slow'].map((name, lag) => {
+    return {
+      ...row,
+      mirror_topic_name: name,
+      mirror_status: 'PENDING_STOPPED',
+      max_lag: lag,
+      partitions: [],
+      reason: null,
+    }
+  })
+  const server = createServer(({ url }, response) => {
+    response.writeHead(200, { 'content-type': 'application/json' })
+    response.end(JSON.stringify({ data: url?.endsWith('/clusters') ? [{ cluster_id: 'c' }] : data }))
+  })
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  t.after(() => server.close())
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const { err } = await lockstepAt(url, [
+    'mirror',
+    'promote',
+    'idle',
+    'slow',
+    '--link',
+    'west',
+    '--force',
+    '--wait=1ms',
+  ])
+  match(err, /Hint: .* describe slow --link west/)
+})
+
 test('waiting goes on while the node is away', async t => {
   const checks = ['gone', 'not ready', 'STOPPED']
   const server = createServer((request, response) => {

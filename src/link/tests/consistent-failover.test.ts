@@ -4,7 +4,9 @@ import { test } from 'node:test'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { INVOICES, ORDERS, SetFixture, storedCut } from '../fakes/set-fixture.ts'
+import { SETS_KEY } from '../config/consistency-configs.ts'
+import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
+import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
 import { cutStateRecord, decodeStateRecord } from '../state/records/record-codec.ts'
 
@@ -213,4 +215,23 @@ test('the record of a cut has its offsets and commits, and survives a round trip
   } as const
   deepEqual(decodeStateRecord(cutStateRecord(record)), { kind: 'cut', record })
   await fixture.engine.stop()
+})
+
+test('a reverse takes the topics of a set together, and other topics on their own', async t => {
+  const names = ['orders', 'payments', 'other']
+  const fixture = await mirroredPeers(names)
+  t.after(() => fixture.stop())
+  const value = withSet(['orders', 'payments'], [])[SETS_KEY]
+  await fixture.west.engine.alterLinkConfigs('twin', [{ name: SETS_KEY, value, operation: 'SET' }], {
+    validateOnly: false,
+  })
+  const payments = fixture.east.cluster.topicNamed('payments')
+  ok(payments)
+  payments.configs = new Map([['unclean.leader.election.enable', 'true']])
+  await runAction(fixture.west, 'reverse-and-start-mirror', { selection: { names } })
+  await fixture.pass(8000)
+  deepEqual(
+    names.map(name => fixture.west.status(name)),
+    ['ACTIVE', 'ACTIVE', 'STOPPED'],
+  )
 })
