@@ -156,7 +156,7 @@ export class CutSearch {
       found.kind === 'incomplete'
         ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
         : `a transaction of producer ${found.producerId} is open in ${this.#nameOf(found.log)} since offset ${found.offset}. ` +
-          'End it in its producer, or abort it with kafka-transactions'
+          'If this lasts, end it in its producer, or abort it with kafka-transactions'
     return undefined
   }
 

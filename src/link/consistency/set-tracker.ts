@@ -34,6 +34,7 @@ const READING_WAIT_MS = 1000
 const READING_MS_MAX = 30_000
 /** After a cause that can recur, the mirrors stay visible this long, so that the set does not flap. */
 const QUIET_MS = 60_000
+const QUIET = 'The link then needs up to a minute for a new cut'
 const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
@@ -191,7 +192,7 @@ export class SetTracker {
     const isStalled = atMs - this.#advancedMs >= FULL_STALL_MS
     if (isStalled && outlines.some(outline => outline?.isFull && outline.visibleEnd < outline.logEndOffset))
       throw new SetUnfit(
-        `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}`,
+        `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}. ${QUIET}`,
       )
     let hasGrown = false
     for (const { topicId, partition, logEndOffset } of outlines.filter(outline => outline !== undefined)) {
@@ -204,7 +205,9 @@ export class SetTracker {
     // The mirrors need time to catch up after an outage, so one pause counts for only a part of the limit.
     this.#stall = { ms: this.#stall.ms + Math.min(atMs - this.#stall.atMs, holdMsMax / 4), atMs }
     if (this.#stall.ms > holdMsMax)
-      throw new SetUnfit(`the cut did not advance for ${durationText(holdMsMax)} (${HOLD_KEY}), because ${this.reason}`)
+      throw new SetUnfit(
+        `the cut did not advance for ${durationText(holdMsMax)} (${HOLD_KEY}), because ${this.reason}. ${QUIET}`,
+      )
   }
 
   async #store(before: CutRecord | undefined, next: CutRecord): Promise<void> {

@@ -195,6 +195,23 @@ test('a busy set stores one cut in each round, without waiting a round for its l
   await fixture.engine.stop()
 })
 
+test('verify compares the records below the cut, or the hidden ones if the source has purged those', async () => {
+  const fixture = await SetFixture.start()
+  const verify = async () => {
+    const { id } = fixture.engine.verifications.begin('west', { selection: { names: ['orders'] } } as never)
+    await fixture.pass(3)
+    const { outcome, topics } = fixture.engine.verifications.describe('west', id)
+    return [outcome, topics[0]?.partitions[0]?.fromOffset, topics[0]?.partitions[0]?.toOffset]
+  }
+  fixture.source.stalled.add('invoices')
+  fixture.work(5)
+  await fixture.pass(1)
+  deepEqual(await verify(), ['EQUAL', 0, 10])
+  fixture.writer.log(ORDERS).logStartOffset = 10
+  deepEqual(await verify(), ['EQUAL', 10, 15])
+  await fixture.engine.stop()
+})
+
 test('a cut that does not advance is reported after 30 seconds, and given up at the limit', async () => {
   const fixture = await SetFixture.start({ [HOLD_KEY]: '40000' })
   fixture.source.stalled.add('orders')

@@ -88,6 +88,8 @@ class PartitionVerification {
   readonly #mirror: VerifiedMirror
   #requested: RequestedRange
   #log: ReadableLog | undefined
+  /** True if the source had purged all that lies below a consistent cut, as Kafka Streams does with repartition topics. */
+  #comparesHidden: boolean | undefined
 
   constructor(mirror: VerifiedMirror, requested: RequestedRange) {
     this.#mirror = mirror
@@ -116,7 +118,7 @@ class PartitionVerification {
       sourceIsCleaned: isCompacted || mirrorCleanedOffset() > 0,
       common: async () => commonOf(await this.#bounds()),
       present: async (end: End) =>
-        end === 'mirror' ? (await log.refresh()).highWatermark : (await this.#bounds()).source.to,
+        end === 'mirror' ? this.#endOf(await log.refresh()) : (await this.#bounds()).source.to,
     })
     const { comparison } = this.#mirror.destination.appender
     const rebatchedEnd = this.#record().rebatchedEnds?.[this.#requested.partition] ?? 0
@@ -198,11 +200,16 @@ class PartitionVerification {
         return (await source.listOffsets(sourceTopic, [partition], query)).get(partition) ?? 0
       })
     // Read the mirror's end first. Otherwise a growing mirror could appear to be ahead of its source.
-    const { logStartOffset, highWatermark } = await (await this.#openLog()).refresh()
+    const state = await (await this.#openLog()).refresh()
     const source = { from: await request('earliest'), to: await request('latest') }
+    this.#comparesHidden ??= state.highWatermark <= source.from
     // Records beyond the stop offset did not come from the source.
     const stop = stopPoints.find(point => point.partition === partition)?.stopOffset
-    return { source, mirror: { from: logStartOffset, to: Math.min(stop ?? highWatermark, highWatermark) } }
+    return { source, mirror: { from: state.logStartOffset, to: Math.min(stop ?? Infinity, this.#endOf(state)) } }
+  }
+
+  #endOf({ highWatermark, visibleEnd, logEndOffset }: ReturnType<ReadableLog['state']>): number {
+    return this.#comparesHidden && visibleEnd !== undefined ? logEndOffset : highWatermark
   }
 
   #rangeOf(bounds: Bounds): ComparedRange {
