@@ -86,6 +86,7 @@ async function joined(t: TestContext): Promise<DestinationAdapter> {
   const client = {
     highWatermark: end,
     logEnd: end,
+    listOffset: (broker: number, { topic }: { topic: string }) => end(broker, topic),
     logStart: unused,
     readBatches: unused,
     topicConfig: async (_broker: number, topic: string, key: string) => cluster.configs.get(topic)?.[key] ?? '1',

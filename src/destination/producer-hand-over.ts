@@ -36,6 +36,8 @@ export interface ProducerHandOverOptions {
 export interface KafkaReplicas extends Pick<HandOver, 'plan' | 'deposeOtherNodes'>, Pick<HandOverPreviews, 'preview'> {
   /** The producers for which the partition's in-sync Kafka replicas have state. */
   producerIds(topicId: Uuid, partition: number): Promise<readonly bigint[]>
+  /** Describes an in-sync Kafka replica that has records from this offset on, or that may still fetch such records. */
+  replicaAhead(topicId: Uuid, partition: number, offset: number): Promise<string | undefined>
   /** Makes this node the leader, and the only node among the replicas. */
   takeOver(topicId: Uuid): Promise<void>
   /** True if a replica may be on a node that would give the topic to the Kafka brokers despite its retry window. */
@@ -94,6 +96,7 @@ async function prepare(cluster: ProducerHandOverOptions, request: HandOverReques
     if (log.ledBy === 'node') await beginLog(log, startOffsets[partition] ?? 0)
   })
   await makeDurable(logs, request)
+  await mapAll(logs, opened => awaitFollowersTruncated(cluster, request, opened))
   const record = () => request.recordStopPoints(logs.map(opened => finalLog(cluster, opened)))
   // Once the barrier is raised, the set of ids that can collide no longer grows.
   const raise = async () => {
@@ -171,6 +174,25 @@ async function makeDurable(logs: readonly OpenedLog[], { phase, clock }: HandOve
       await phase.poll()
     }
   })
+}
+
+/**
+ * A follower can have more records than a new leader, until its first fetch makes it truncate them. If it took over
+ * before that, it would show records beyond the stop offset, and no marker would ever end their transactions.
+ */
+async function awaitFollowersTruncated(
+  { brokers }: ProducerHandOverOptions,
+  { topicId, phase, clock }: HandOverRequest,
+  { partition, log }: OpenedLog,
+): Promise<void> {
+  if (!brokers || log.ledBy !== 'node') return
+  for (const untilMs = clock.monotonicMs() + REPLICATION_MS; ; await phase.poll()) {
+    const { logEndOffset, replicasEnd, underMinIsr } = await log.refresh()
+    if ((replicasEnd ?? underMinIsr?.replicatedEnd) === logEndOffset) return
+    const problem = await brokers.replicaAhead(topicId, partition, logEndOffset)
+    if (problem === undefined) return
+    if (clock.monotonicMs() >= untilMs) throw new Error(`partition ${partition}: ${problem}`)
+  }
 }
 
 /** The topic with the highest producer id goes first, so the others need no change at the controller. */

@@ -53,7 +53,7 @@ function fixture(options: { nodes: number[] }) {
     nodeLogs: { call: unused },
     client: {
       ...{ highWatermark: unused, logStart: unused, producerStates: unused, abortTransaction: unused },
-      ...{ readBatches: unused, logEnd: unused, topicConfig: unused },
+      ...{ readBatches: unused, logEnd: unused, listOffset: unused, topicConfig: unused },
     },
     transactions: { abort: unused },
     brokers: { to: unused },

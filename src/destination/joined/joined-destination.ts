@@ -3,6 +3,7 @@
  * coordinators over the network.
  */
 
+import type { BrokerClient } from '../../client/broker-client.ts'
 import type { Connections } from '../../client/shared-requests.ts'
 import { Batcher } from '../../core/batcher.ts'
 import { type Condition, condition } from '../../core/health-reasons.ts'
@@ -44,13 +45,14 @@ import { joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
 import { hasOlderReplica, type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
+import { replicaAhead } from './replica-ahead.ts'
 import { previewWithResetMarkers } from './reset-marker-preview.ts'
 import type { TransactionAborts } from './transaction-aborts.ts'
 
 export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly fence: JoinedFence
   readonly reclaim: LogReclaim
-  readonly client: KafkaBrokerLogOptions['client']
+  readonly client: KafkaBrokerLogOptions['client'] & Pick<BrokerClient, 'listOffset'>
   readonly nodeLogs: Pick<NodeLogs, 'call'>
   readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse' | 'settled'>
   readonly transactions: Pick<TransactionAborts, 'abort'>
@@ -100,6 +102,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
         plan: topicId => fence.plan(topicId),
         deposeOtherNodes: topicId => fence.deposeOtherNodes(topicId),
         producerIds: (topicId, partition) => this.#followerProducerIds(topicId, partition),
+        replicaAhead: (topicId, partition, offset) => this.#replicaAhead(topicId, partition, offset),
         takeOver: this.takeover.takeOver,
         hasOlderReplica: topicId => {
           const { controller, brokerId, nodeLogs } = options
@@ -152,6 +155,16 @@ export class JoinedDestination extends ClusterDestination implements Destination
       .flatMap(response => (response.status === 'fulfilled' ? response.value : []))
       .filter(hasProducerState)
       .map(({ producerId }) => producerId)
+  }
+
+  async #replicaAhead(topicId: Uuid, partition: number, offset: number): Promise<string | undefined> {
+    const { controller, client } = this.#options
+    const topic = controller.image.topics.get(topicId)
+    const placed = topic?.partitions[partition]
+    if (!topic || !placed) return 'the topic was deleted'
+    const { leader, leaderEpoch, isr } = placed
+    const brokers = isr.filter(id => isJavaBroker(controller.image, id))
+    return await replicaAhead(client, { topic: topic.name, partition, leader, leaderEpoch, brokers }, offset)
   }
 
   override async openNodeLog(topicId: Uuid, partition: number): Promise<LockstepLog> {

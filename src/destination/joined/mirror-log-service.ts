@@ -71,7 +71,7 @@ export class MirrorLogService {
       throw new MirrorLogConflict(`partition ${partition} is at leader epoch ${present} here, not ${leaderEpoch}`)
     const problem = ENDING.has(operation.kind) ? this.#options.endingProblem(topicId) : undefined
     if (problem !== undefined) throw new Error(problem)
-    return { ...(await done(log, operation)), state: log.state() }
+    return { ...(await done(log, operation)), state: await log.refresh() }
   }
 }
 

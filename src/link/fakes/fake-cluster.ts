@@ -205,6 +205,7 @@ export class FakeCluster {
     const brokers: KafkaReplicas = {
       ...fence,
       deposeOtherNodes: async () => {},
+      replicaAhead: async () => undefined,
       producerIds: async (topicId, partition) => this.topics.get(topicId)?.logs[partition]?.producerIds(0) ?? [],
     }
     return {
