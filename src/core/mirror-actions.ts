@@ -27,7 +27,7 @@ export const mirrorActionOptions = {
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
   recopy: {
     field: 'recopy',
-    summary: 'replace a diverged topic by a new mirror, if it cannot be truncated (client mode)',
+    summary: 'replace a diverged topic by a new mirror, if it cannot be truncated',
   },
 } as const
 

@@ -278,7 +278,7 @@ export const linkErrors = {
       `Topic '${d.topic}' cannot be restored without a new copy: ${d.reason}. ` +
       'The command for that is "lockstep mirror truncate-and-restore --recopy --export-dir DIR".',
     hint: () =>
-      'If either cluster is in client mode, a diverged topic is exported, deleted and mirrored again. ' +
+      'A diverged topic that cannot be truncated is exported, deleted and mirrored again. ' +
       'Preview that with "lockstep mirror truncate-and-restore --recopy --export-dir DIR --dry-run".',
   },
   EXPORT_REFUSED: {

@@ -3,12 +3,14 @@
  * the restore, at either side.
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import kafkajs, { Partitioners } from 'kafkajs'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
+import { lockstep } from '../../support/scenarios/command-line.ts'
 import type { AlterMirrorRow } from '../../support/scenarios/mirror-link.ts'
 import {
   administer,
@@ -169,6 +171,20 @@ test('where retention took away here what both had, nothing is cut, and nothing 
   await isRefused(
     'deleted-here',
     /the local log starts at offset 24, but the records common to both clusters end at 18/,
+  )
+})
+
+test('a recopy exports and replaces a topic that was purged beyond the common records', async t => {
+  const { east, west } = fixture
+  const folder = await mkdtemp(join(tmpdir(), 'lockstep-recopy-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const options = ['--link', east.link.name, '--recopy', '--export-dir', folder, '--force']
+  const { status, stderr } = await lockstep(east.node, ['mirror', 'truncate-and-restore', 'deleted-here', ...options])
+  strictEqual(status, 0, stderr)
+  match((await readdir(folder, { recursive: true })).join(), /0\/0+24\.log/)
+  await east.link.waitForStatus('deleted-here', 'ACTIVE')
+  await eventually(async () =>
+    deepStrictEqual(await batchesOnDisk(east, 'deleted-here', 0), await batchesOnDisk(west, 'deleted-here', 0)),
   )
 })
 

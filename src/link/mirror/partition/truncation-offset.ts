@@ -20,6 +20,9 @@ export interface TruncationOffset {
   readonly warnings: readonly string[]
 }
 
+export const startsBeyond = (logStartOffset: number, commonEnd: number): string =>
+  `the local log starts at offset ${logStartOffset}, but the records common to both clusters end at ${commonEnd}`
+
 /**
  * `limit` is the recorded end of the records that both clusters have. Resolves to a reason if no common offset can be
  * proved. Rejects with SourceError.
@@ -32,8 +35,7 @@ export async function findTruncationOffset(
   const { logStartOffset, logEndOffset } = copies.log.state()
   const bounds = known ?? (await queryBounds(copies))
   const upTo = Math.min(limit, logEndOffset, bounds.latest)
-  if (upTo < logStartOffset)
-    return `the local log starts at offset ${logStartOffset}, but the records common to both clusters end at ${upTo}`
+  if (upTo < logStartOffset) return startsBeyond(logStartOffset, upTo)
   const last = await lastCommon(copies, upTo, bounds)
   if (last === 'none') return `no batch below offset ${upTo} matches on both clusters`
   const warnings = last.isBelieved

@@ -1,6 +1,7 @@
 /**
  * Plans the replacement of a topic by a new mirror. A restore needs that if the logs have diverged and either cluster is
- * in client mode: a client cannot truncate, and its copy has other batches and no transaction markers.
+ * in client mode: a client cannot truncate, and its copy has other batches and no transaction markers. It also needs
+ * that if the log start offset has passed the end of the common records.
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'

@@ -16,6 +16,7 @@ import { findCommonRecords } from '../../mirror/partition/shared-records.ts'
 import {
   findTruncationOffset,
   sourceEpochBelow,
+  startsBeyond,
   type TruncationOffset,
 } from '../../mirror/partition/truncation-offset.ts'
 import type { DestinationTopic, SourceTopic } from '../../ports/index.ts'
@@ -102,7 +103,7 @@ export async function planRestore(
       const isByRecord = comparison === 'record' || (rebatches && isPeersCopy)
       const found: Found | string = isByRecord
         ? await compareByRecord(copies, limit, remote)
-        : await findTruncationOffset(copies, limit, remote)
+        : (purgedBeyond(copies, limit) ?? (await findTruncationOffset(copies, limit, remote)))
       if (typeof found === 'string') throw refuse(`partition ${partition}: ${found}`)
       warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
       const { offset, sourceEpoch } = found
@@ -139,6 +140,14 @@ type Found = TruncationOffset & { readonly divergence?: string }
 
 const diverged = (offset: number, endOffset: number): string =>
   `the log ends at offset ${endOffset}, but the clusters agree only below offset ${offset}`
+
+/** Kafka Streams purges its repartition topics, so their log start offsets are often beyond a failover's stop offsets. */
+function purgedBeyond({ log }: BothCopies, limit: number): Found | undefined {
+  const { logStartOffset: offset } = log.state()
+  return limit < offset
+    ? { offset, sourceEpoch: undefined, warnings: [], divergence: startsBeyond(offset, limit) }
+    : undefined
+}
 
 /** A log that is compared by record can continue only at its end. */
 async function compareByRecord(copies: BothCopies, limit: number, remote: SourceBounds): Promise<Found> {
