@@ -5,6 +5,7 @@ import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
+import { batchAt } from '../fakes/engine-fixture.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
 import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
@@ -234,4 +235,22 @@ test('a reverse takes the topics of a set together, and other topics on their ow
     names.map(name => fixture.west.status(name)),
     ['ACTIVE', 'ACTIVE', 'STOPPED'],
   )
+})
+
+test('a reverse is refused while the cut is stalled', async t => {
+  const fixture = await mirroredPeers(['orders', 'invoices'])
+  t.after(() => fixture.stop())
+  const value = withSet(undefined, [])[SETS_KEY]
+  await fixture.west.engine.alterLinkConfigs('twin', [{ name: SETS_KEY, value, operation: 'SET' }], {
+    validateOnly: false,
+  })
+  await fixture.pass(5000)
+  await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
+  fixture.east.write('invoices', batchAt(3, 1))
+  await fixture.pass(35_000)
+  for (const validateOnly of [true, false]) {
+    const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly })
+    match(row?.errorMessage ?? '', /cannot be reversed: the consistency set "shop" shows no new records/)
+  }
+  ok(fixture.east.isWritable('orders'))
 })

@@ -131,9 +131,11 @@ async function assertReversible(
     const details = { error: linkErrorOf(health.failure), reason: health.message ?? '' }
     throw linkError('SOURCE_NOT_AVAILABLE', { link: link.name, ...details })
   }
-  // The final syncs and the release would wait while neither topic is writable.
+  // The final syncs, a stalled cut and the release would wait while neither topic is writable.
   const schemas = runtime.schemas.isEnabled ? runtime.schemas.status.blockerOf(record.sourceTopic) : undefined
   if (schemas) throw refuse(schemas.message)
+  const stalled = runtime.sets.conditionsOf(record).find(({ code }) => code === 'CUT_STALLED')
+  if (stalled) throw refuse(stalled.message)
   const configError = runtime
     .task('TopicConfigsSync')
     ?.errors.find(({ code, topic }) => code === 'INTERNAL_ERROR' && topic === record.mirrorTopic)
