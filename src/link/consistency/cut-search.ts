@@ -9,13 +9,15 @@ import { type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Cut, CutFinder } from './cut-finder.ts'
-import { OffsetsReader } from './offsets-reader.ts'
+import { OFFSETS_TOPIC, OffsetsReader } from './offsets-reader.ts'
 import { oldProducerError, SearchInterrupted } from './search-errors.ts'
 import { recordOf, type SetMembers } from './set-members.ts'
 import type { SourceReader, SourceReadings } from './source-reader.ts'
 
 /** Beyond it, a new round replaces the newest one. */
 const ROUNDS_MAX = 60
+/** If the mirrors lag by more, rechecks would hardly make the cut younger. */
+const PENDING_MS_MAX = 2000
 /** Bounds the finder's memory. A larger backlog has no cut until the mirrors have caught up. */
 const BATCHES_MAX = 300_000
 
@@ -54,6 +56,8 @@ export class CutSearch {
   /** Those that the mirrors do not hold yet. */
   #rounds: Round[] = []
   #newest: Round | undefined
+  #firstFloor: readonly number[] | undefined
+  #wasIncomplete = false
 
   constructor(members: SetMembers, source: SourceCluster, reader: SourceReader, clock: Clock) {
     this.#members = members
@@ -89,7 +93,7 @@ export class CutSearch {
 
   /** True if a cut may be found before the next readings are due. */
   get isPending(): boolean {
-    return this.needsReadings || this.#rounds.length > 0
+    return this.needsReadings || this.#clock.nowMs() - (this.#rounds[0]?.timeMs ?? -Infinity) < PENDING_MS_MAX
   }
 
   get requests(): OutlineRequest[] {
@@ -102,7 +106,7 @@ export class CutSearch {
 
   /** Takes the response to `requests`, in their order. Throws SearchInterrupted or SetUnfit. */
   add(outlines: readonly PartitionOutline[]): void {
-    for (const [log, { isContinued, batches, sourceLogStart }] of outlines.entries()) {
+    for (const [log, { isContinued, isHeld, batches, sourceLogStart }] of outlines.entries()) {
       const before = this.#outlines?.[log]
       if (before && !isContinued)
         throw new SearchInterrupted(
@@ -110,7 +114,12 @@ export class CutSearch {
             ? `the source has deleted records of ${this.#nameOf(log)} before they were fetched. If Kafka Streams purges that topic, raise repartition.purge.interval.ms`
             : `${this.#nameOf(log)} has a new leader, a node was unresponsive, or the source had compacted or deleted its records before they were fetched`,
         )
-      for (const batch of batches) if (!this.#finder.add(log, batch)) throw oldProducerError(batch, this.#nameOf(log))
+      const refused = batches.find(batch => !this.#finder.add(log, batch))
+      if (!refused) continue
+      const error = oldProducerError(refused, this.#nameOf(log))
+      // After a restore, the backlog has the markers of the failover, which look like those of version 1.
+      error.isOfBacklog = !isHeld && refused[1] < (this.#firstFloor?.[log] ?? Infinity)
+      throw error
     }
     this.#outlines = outlines
     if (this.#finder.size > BATCHES_MAX) throw new SearchInterrupted('the mirrors are far behind the source')
@@ -128,16 +137,18 @@ export class CutSearch {
     }))
     const request = { source: this.#source, members: this.#members, signal }
     const readings = await this.#reader.read(request, [...topics, ...this.#offsets.topics]).catch(error => {
-      // A new search checks the permissions, and names the one that is missing.
-      if (error instanceof SourceError && error.failure === 'authorization') throw new SearchInterrupted(error.message)
-      throw error
+      if (!(error instanceof SourceError && error.failure === 'authorization')) throw error
+      const ofGroups = this.#offsets.topics.length > 0 ? `, and on ${OFFSETS_TOPIC}` : ''
+      throw new Error(`${error.message}. Grant the link's principal READ on the topics of the set${ofGroups}`)
     })
+    if (!readings) return
     let before = this.#newest?.limit ?? []
     for (const offsets of [readings.floor, readings.horizon, readings.limit]) {
       const shrunk = offsets.findIndex((offset, log) => offset < (before[log] ?? 0))
       if (shrunk >= 0) throw new SearchInterrupted(`the source has lost records of ${this.#nameOf(shrunk)}`)
       before = offsets
     }
+    this.#firstFloor ??= readings.floor
     this.#newest = { ...readings, timeMs, starts }
     this.#rounds = [...this.#rounds.slice(0, ROUNDS_MAX - 1), this.#newest]
     await this.#offsets.readTo(readings.ends.slice(this.partitions.length), signal)
@@ -150,8 +161,9 @@ export class CutSearch {
     const round = this.#rounds.splice(0, lagging ? this.#rounds.indexOf(lagging) : ROUNDS_MAX).at(-1)
     if (!round) return undefined
     const found = this.#finder.find(round)
+    this.needsReadings = found.kind === 'incomplete' && !this.#wasIncomplete
+    this.#wasIncomplete = found.kind === 'incomplete'
     if (found.kind === 'cut') return this.#recordOf(found.cut, round, previous)
-    this.needsReadings = found.kind === 'incomplete' && !lagging
     this.waitingFor =
       found.kind === 'incomplete'
         ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
@@ -218,6 +230,6 @@ export class CutSearch {
 
   #nameOf(log: number): string {
     const { record, partition } = this.partitions[log] ?? {}
-    return record ? `${record.mirrorTopic}-${partition}` : '__consumer_offsets'
+    return record ? `${record.mirrorTopic}-${partition}` : OFFSETS_TOPIC
   }
 }

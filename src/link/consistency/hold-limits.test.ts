@@ -94,6 +94,18 @@ describe('the hold of a consistency set', () => {
     }
   })
 
+  it('outlasts the disk limit while the listing of a large source spaces its cuts', async () => {
+    const small = new SetFixture()
+    small.cluster.holds.bytesMax = 2
+    small.source.addTopic('other', 10_000)
+    const fixture = await SetFixture.start(withSet(['orders', 'invoices*']), small)
+    for (let second = 0; second < 15; second++) {
+      fixture.work(1)
+      await fixture.pass(1)
+    }
+    assert.equal(fixture.set.state, 'CONSISTENT')
+  })
+
   it('ends at the disk limit only if the cut has stalled', async () => {
     const small = new SetFixture()
     small.cluster.holds.bytesMax = 2

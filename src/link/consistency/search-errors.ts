@@ -5,7 +5,10 @@ import type { BatchOutline } from '../api/node-api.ts'
 export class SearchInterrupted extends Error {}
 
 /** The application does something that no cut can cover. The message has the remedy. */
-export class SetUnfit extends Error {}
+export class SetUnfit extends Error {
+  /** True if the cause is older than the search, so that it may have ended long ago. */
+  isOfBacklog = false
+}
 
 /** The ABORT marker of `kafka-transactions` has the epoch of its records too, and ends the transaction in one partition. */
 export const oldProducerError = ([kind, , , producerId]: BatchOutline, partition: string): SetUnfit =>

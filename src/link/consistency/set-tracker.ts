@@ -31,15 +31,15 @@ export interface TrackedLink {
 
 /** A round waits this long for the source. It must also check the logs while the source is down. */
 const READING_WAIT_MS = 1000
-const READING_MS_MAX = 30_000
+const READING_MS_MAX = 120_000
 /** After a cause that can recur, the mirrors stay visible this long, so that the set does not flap. */
 const QUIET_MS = 60_000
 const QUIET = 'The link then needs up to a minute for a new cut'
 const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
-/** Longer than a search takes to find its first cut. */
-const FULL_STALL_MS = 3000
+/** Longer than a search takes to find its first cut, apart from the time of its readings. */
+const FULL_STALL_MS = 5000
 /** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
 const RENEWAL_MS = 300_000
 
@@ -57,7 +57,9 @@ export class SetTracker {
   #search: CutSearch | undefined
   #reading: Promise<void> | undefined
   #readError: unknown
-  #unfit: { readonly reason: string; readonly atMs: number; readonly of: CutRecord } | undefined
+  #unfit:
+    | { readonly reason: string; readonly atMs: number; readonly untilMs: number; readonly of: CutRecord }
+    | undefined
   /** For how long records have kept arriving since the last cut. */
   #stall = { ms: 0, atMs: 0 }
   #advancedMs = 0
@@ -83,13 +85,15 @@ export class SetTracker {
     } catch (error) {
       this.#search = undefined
       if (error instanceof SetUnfit) {
-        this.#unfit = { reason: error.message, atMs: clock.monotonicMs(), of: recordOf(members, 'holding') }
+        const atMs = clock.monotonicMs()
+        const untilMs = Math.max(this.#unfit?.untilMs ?? 0, atMs + (error.isOfBacklog ? 2 * RETRY_MS : QUIET_MS))
+        this.#unfit = { reason: error.message, atMs, untilMs, of: recordOf(members, 'holding') }
         return await this.#release(members, error.message)
       }
       this.reason = messageOf(error)
       if (!(error instanceof SearchInterrupted)) throw error
     } finally {
-      if (this.#unfit && clock.monotonicMs() - this.#unfit.atMs >= QUIET_MS) this.#unfit = undefined
+      if (this.#unfit && clock.monotonicMs() >= this.#unfit.untilMs) this.#unfit = undefined
       this.reason = this.#unfit?.reason ?? this.reason
     }
   }
@@ -104,7 +108,7 @@ export class SetTracker {
     }
     const search = this.#search
     const halted = stored?.reason ?? haltOf(members, link.configs)
-    const isDue = this.#reader.isDue && (!link.isRecheck || search.needsReadings)
+    const isDue = !link.isRecheck || search.needsReadings
     if (isDue && search.hasBegun && halted === undefined) await this.#read(search, signal)
     const outlines = await link.collect(search.requests)
     this.#compare(search, stored, outlines)
@@ -125,7 +129,7 @@ export class SetTracker {
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
-    this.isPending = search.isPending && halted === undefined && error === undefined && !paused
+    this.isPending = search.isPending && halted === undefined && error === undefined && !paused && !this.#reading
     if (!found?.timeMs || this.#unfit) return
     if (stored) {
       assertKeepsOffsets(members, stored, found)
@@ -147,7 +151,7 @@ export class SetTracker {
     this.isPending = true
   }
 
-  /** A slow reading goes on in the background. */
+  /** A slow reading goes on in the background, and only its first round waits for it. */
   async #read(search: CutSearch, stop: AbortSignal): Promise<void> {
     const { clock } = this.#parts
     const read = (signal: AbortSignal): Promise<void> => search.read(signal)
@@ -155,8 +159,8 @@ export class SetTracker {
       this.#reading = undefined
       if (search === this.#search) this.#readError = error
     }
-    if (this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
-    this.#reading ??= withDeadline(clock, READING_MS_MAX, read, stop).then(() => ended(undefined), ended)
+    if (this.#reading || this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
+    this.#reading = withDeadline(clock, READING_MS_MAX, read, stop).then(() => ended(undefined), ended)
     await within(this.#reading, clock, READING_WAIT_MS).catch(() => {
       this.#readError ??= new Error('the source has not reported the end offsets of all partitions')
     })
@@ -189,7 +193,7 @@ export class SetTracker {
   #assertMayHold(outlines: readonly (PartitionOutline | undefined)[], holdMsMax: number): void {
     const atMs = this.#parts.clock.monotonicMs()
     // The limit is the node's, and another set may have taken it.
-    const isStalled = atMs - this.#advancedMs >= FULL_STALL_MS
+    const isStalled = atMs - this.#advancedMs >= FULL_STALL_MS + 2 * this.#reader.periodMs
     if (isStalled && outlines.some(outline => outline?.isFull && outline.visibleEnd < outline.logEndOffset))
       throw new SetUnfit(
         `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}. ${QUIET}`,

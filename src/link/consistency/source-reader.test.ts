@@ -3,6 +3,7 @@ import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { systemClock } from '../../core/clock.ts'
+import type { EndsQuery } from '../../core/cluster-metadata.ts'
 import { SourceReader } from './source-reader.ts'
 
 /** `epochs` are those of the three ListOffsets responses, and of the Metadata response. */
@@ -16,18 +17,39 @@ function read(epochs: number[], events: string[] = []) {
       events.push('response')
       return { ends: [{ offset: 10 + reading, leaderEpoch: epochs[reading] }] }
     },
+    endOfEpoch: async () => ({ endOffset: 12 }),
     async describeTopics() {
       events.push('metadata')
       return [{ name: 'orders', partitions: [{ partition: 2, leaderEpoch: epochs[3] }] }]
     },
   }
+  return readFrom(source)
+}
+
+function readFrom(source: object, reader = new SourceReader(systemClock)) {
   const request = {
     source,
     members: { set: { topics: ['orders'] }, mirrors: [] },
     signal: new AbortController().signal,
   }
-  return new SourceReader(systemClock).read(request as never, [{ name: 'orders', partitions: [2] }])
+  return reader.read(request as never, [{ name: 'orders', partitions: [2] }])
 }
+
+test('a former leader that does not respond fails only one round', async () => {
+  const reader = new SourceReader(systemClock)
+  let leader = 1
+  const source = {
+    describeTopics: async () => [{ name: 'orders', partitions: [{ partition: 2, leader }] }],
+    async topicEnds(_: string, { known }: EndsQuery) {
+      if (known && known.partitions[0]?.leader !== leader) throw new Error('no response')
+      return { ends: [{ offset: 10, leaderEpoch: 0 }] }
+    },
+  }
+  await readFrom(source, reader)
+  leader = 2
+  await rejects(readFrom(source, reader), /no response/)
+  deepEqual((await readFrom(source, reader))?.limit, [10])
+})
 
 test('each reading begins after the one before has ended, and Metadata follows the second', async () => {
   const events: string[] = []
@@ -37,7 +59,7 @@ test('each reading begins after the one before has ended, and Metadata follows t
     limit: [12],
     ends: [{ partition: 2, offset: 12, leaderEpoch: 4 }],
   })
-  deepEqual(events, ['request', 'response', 'request', 'response', 'request', 'metadata', 'response'])
+  deepEqual(events, ['request', 'response', 'request', 'response', 'metadata', 'request', 'response'])
 })
 
 for (const [name, epochs] of Object.entries({

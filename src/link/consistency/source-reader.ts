@@ -5,6 +5,7 @@
 import { mapAll } from '../../core/bounded-work.ts'
 import type { Clock } from '../../core/clock.ts'
 import { type PartitionEnd, partitionOf, type SourceTopic } from '../../core/cluster-metadata.ts'
+import { withDeadline } from '../../core/time-limit.ts'
 import { isPrefix, selectsTopic } from '../config/consistency-configs.ts'
 import { isNeverMirrored } from '../config/topic-rules.ts'
 import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
@@ -15,6 +16,7 @@ import { type SetMembers, unmirroredProblem } from './set-members.ts'
 
 /** A set with a prefix lists all topics of the source. This bounds the cost of that on a large cluster. */
 const LISTING_PAUSE_MS = { perPartition: 0.5, max: 5000 }
+const READING_MS_MAX = 30_000
 
 export interface ReadTopic {
   readonly name: string
@@ -43,18 +45,15 @@ interface Request {
 export class SourceReader {
   /** Describes committed records that the source has lost. The caller clears it once it has stopped the cut. */
   loss: string | undefined
+  /** How long the last three readings took, with the pause after their listing. */
+  periodMs = 0
   readonly #clock: Clock
   #described = new Map<string, SourceTopic>()
-  #last: Reading = new Map()
+  readonly #last: Reading = new Map()
   #listingDueMs = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
-  }
-
-  /** False during the pause after a listing. */
-  get isDue(): boolean {
-    return this.#clock.monotonicMs() >= this.#listingDueMs
   }
 
   /** The metadata of the last reading. */
@@ -67,16 +66,21 @@ export class SourceReader {
     if (!this.#last.has(topic)) this.#last.set(topic, ends)
   }
 
-  /** Calls must not overlap. It rejects with SetUnfit, SearchInterrupted, or an error that spoils only these readings. */
-  async read(request: Request, topics: readonly ReadTopic[]): Promise<SourceReadings> {
-    const [first, second] = await this.#readTwice(request, topics)
+  /**
+   * Resolves to undefined during the pause after a listing, when it only watches for elections. Calls must not overlap.
+   * It rejects with SetUnfit, SearchInterrupted, or an error that spoils only these readings.
+   */
+  async read(request: Request, topics: readonly ReadTopic[]): Promise<SourceReadings | undefined> {
+    const begunMs = this.#clock.monotonicMs()
+    const first = await this.#readOnce(request, topics)
+    if (this.#clock.monotonicMs() < this.#listingDueMs) return undefined
+    const second = await this.#readOnce(request, topics)
     // Metadata confirms that the leaders still lead, and that no transaction of the cut can have a further partition.
-    const [third] = await Promise.all([this.#readOnce(request, topics), this.#describe(request, topics)])
-    for (const reading of [first, second, third]) this.#assertSameLeaders(reading, third)
-    await mapAll([...third], ([name, ends]) => this.#checkElections(request, name, ends))
+    const [, third] = await Promise.all([this.#describe(request, topics), this.#readOnce(request, topics)])
     request.signal.throwIfAborted()
-    this.#last = third
-    if (this.loss !== undefined) throw new SearchInterrupted(this.loss)
+    for (const reading of [first, second, third]) this.#assertSameLeaders(reading, third)
+    for (const name of this.#last.keys()) if (!third.has(name)) this.#last.delete(name)
+    this.periodMs = Math.max(this.#clock.monotonicMs(), this.#listingDueMs) - begunMs
     const offsetsOf = (reading: Reading): number[] => [...reading.values()].flat().map(({ offset }) => offset)
     return {
       floor: offsetsOf(first),
@@ -86,27 +90,37 @@ export class SourceReader {
     }
   }
 
-  /** A deleted or recreated topic fails with the known metadata, so a failure renews that. */
-  async #readTwice(request: Request, topics: readonly ReadTopic[]): Promise<[Reading, Reading]> {
-    try {
-      return [await this.#readOnce(request, topics), await this.#readOnce(request, topics)]
-    } catch (error) {
-      await this.#describe(request, topics)
+  /** Takes one round trip, because ListOffsets goes to the known leaders. */
+  async #readOnce(request: Request, topics: readonly ReadTopic[]): Promise<Reading> {
+    const readAll = (signal: AbortSignal) =>
+      mapAll(topics, async topic => [topic.name, await this.#readTopic({ ...request, signal }, topic)] as const)
+    const read = await withDeadline(this.#clock, READING_MS_MAX, readAll, request.signal).catch(error => {
+      // A former leader that does not respond would otherwise fail every reading before Metadata is requested.
+      this.#described = new Map()
       throw error
-    }
+    })
+    if (this.loss !== undefined) throw new SearchInterrupted(this.loss)
+    return new Map(read)
   }
 
-  /** Takes one round trip, because ListOffsets goes to the known leaders. */
-  async #readOnce({ source, signal }: Request, topics: readonly ReadTopic[]): Promise<Reading> {
-    const read = await mapAll(topics, async ({ name, partitions }) => {
-      const query = { includesUnreplicated: false, partitions, known: this.known(name), signal }
-      const { ends } = await source.topicEnds(name, query)
-      return [
-        name,
-        ends.map(({ offset, leaderEpoch }, index) => ({ partition: partitions[index] ?? -1, offset, leaderEpoch })),
-      ] as const
+  /** The next election is checked against these ends, even if their round fails. */
+  async #readTopic(request: Request, { name, partitions }: ReadTopic): Promise<ReadEnd[]> {
+    const { source, signal } = request
+    const read = await source.topicEnds(name, {
+      includesUnreplicated: false,
+      partitions,
+      known: this.known(name),
+      signal,
     })
-    return new Map(read)
+    const ends = read.ends.map(({ offset, leaderEpoch }, index) => ({
+      partition: partitions[index] ?? -1,
+      offset,
+      leaderEpoch,
+    }))
+    await this.#checkElections(request, name, ends)
+    signal.throwIfAborted()
+    this.#last.set(name, ends)
+    return ends
   }
 
   async #describe(request: Request, topics: readonly ReadTopic[]): Promise<void> {
@@ -154,10 +168,11 @@ export class SourceReader {
 
   async #checkElections({ source, signal }: Request, name: string, ends: readonly ReadEnd[]): Promise<void> {
     const last = new Map(this.#last.get(name)?.map(end => [end.partition, end]))
-    const elections = ends.flatMap(({ partition, offset, leaderEpoch }) => {
+    const elections: { partition: number; before: PartitionEnd; offset: number }[] = []
+    for (const { partition, offset, leaderEpoch } of ends) {
       const before = last.get(partition)
-      return before && leaderEpoch > before.leaderEpoch ? { partition, before, offset } : []
-    })
+      if (before && leaderEpoch > before.leaderEpoch) elections.push({ partition, before, offset })
+    }
     await mapAll(elections, async ({ partition, before, offset }) => {
       const { endOffset } = await source.endOfEpoch(name, partition, { epoch: before.leaderEpoch, signal })
       const kept = endOffset < 0 ? offset : endOffset

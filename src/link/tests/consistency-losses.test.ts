@@ -76,6 +76,31 @@ for (const [lost, elect] of Object.entries(elections))
     await assertFailsOverAt(fixture, [10, 11])
   })
 
+test('the cut stays if the source loses a commit between two listings of its topics', async t => {
+  const fixture = await start(t, withSet(['orders', 'invoices*']))
+  fixture.source.addTopic('other', 10_000)
+  await fixture.pass(1)
+  fixture.work(5)
+  await fixture.pass(2)
+  fixture.writer.log(COMMITS).truncateTo(2)
+  await fixture.pass(15)
+  await assertFailsOverAt(fixture, [10, 11])
+})
+
+test('the cut stays if the source loses records between two readings of a round', async t => {
+  const fixture = await start(t, { 'consumer.offset.rewind.max.ms': '0' })
+  fixture.source.stalled.add('invoices')
+  fixture.work(5)
+  let requests = 0
+  fixture.source.afterListOffsets = () => {
+    if (++requests === 6) fixture.writer.log(INVOICES).truncateTo(11)
+  }
+  await fixture.pass(5)
+  fixture.source.stalled.clear()
+  await fixture.pass(5)
+  await assertFailsOverAt(fixture, [10, 11])
+})
+
 test('the cut stays if the source has lost commits of its group while the node was down', async t => {
   const fixture = await start(t)
   fixture.work(5)

@@ -212,6 +212,21 @@ test('verify compares the records below the cut, or the hidden ones if the sourc
   await fixture.engine.stop()
 })
 
+test("a failover's marker in the backlog, which keeps the epoch of its records, delays the first cut by 10 seconds", async () => {
+  const fixture = await SetFixture.start({ [SETS_KEY]: '' })
+  const producer = { id: 8, epoch: 3 }
+  fixture.writer.write(INVOICES, 1, producer)
+  await fixture.pass(1)
+  fixture.source.stalled.add('invoices')
+  fixture.writer.mark(INVOICES, 'abort', producer)
+  await alter(fixture, withSet())
+  await fixture.pass(3)
+  fixture.source.stalled.clear()
+  await fixture.pass(14)
+  equal(fixture.set.state, 'CONSISTENT', fixture.set.reason ?? '')
+  await fixture.engine.stop()
+})
+
 test('a cut that does not advance is reported after 30 seconds, and given up at the limit', async () => {
   const fixture = await SetFixture.start({ [HOLD_KEY]: '40000' })
   fixture.source.stalled.add('orders')
