@@ -173,7 +173,10 @@ export class SteppedBank {
   awaitDebits(): Promise<void> {
     return eventually(async () => {
       const { mirror_lags: [lag] = [] } = await this.link.describe(this.debits)
-      strictEqual(lag?.log_end_offset, 2 * this.transfers)
+      const [ofSource] = (await this.source.describe(this.debits)).partitions
+      // A handover in joined mode adds reset markers, so the number of transfers gives only the lowest end.
+      ok(ofSource && ofSource.highWatermark >= 2 * this.transfers)
+      deepStrictEqual([lag?.log_end_offset, ofSource.lastStable], [ofSource.highWatermark, ofSource.highWatermark])
     }, POLL)
   }
 
