@@ -121,6 +121,11 @@ export type GrantEvidence =
       readonly keepsAccess: boolean
     }
 
+export interface ExportEvidence {
+  readonly exportEnd: number
+  readonly cutEnd: number
+}
+
 /** A caller has asked for more than its evidence permits. Nothing was removed. */
 export class MissingEvidence extends Error {
   constructor(step: string, evidence: object) {
@@ -153,6 +158,12 @@ export function checkReplicaRemoval(
       ? evidence.deletedTopicId === topicId
       : evidence.replicas.length > 0 && !evidence.replicas.includes(brokerId)
   if (!isPermitted) throw new MissingEvidence(`delete the log of ${name}`, evidence)
+}
+
+/** Throws MissingEvidence unless a consistent cut has passed the exported records, so that the mirror has them again. */
+export function checkExportRemoval(path: string, evidence: ExportEvidence): void {
+  if (!(isOffset(evidence.exportEnd) && evidence.exportEnd < evidence.cutEnd))
+    throw new MissingEvidence(`delete ${path}`, evidence)
 }
 
 /** Throws MissingEvidence unless every log of the topic still ends where it was compared and exported. */

@@ -2,7 +2,6 @@
  * Makes the link engine of a node: its topics, its sources and the key of its secrets; called by the composition root.
  */
 
-import { resolve } from 'node:path'
 import { BrokerGates } from '../client/pool/broker-gates.ts'
 import { ByteBudget } from '../core/byte-budget.ts'
 import type { Clock } from '../core/clock.ts'
@@ -15,7 +14,7 @@ import { type KafkaSourceOptions, kafkaSource } from '../source/source-cluster.t
 import { NodeTunnels } from '../tunnel/node-tunnels.ts'
 import { openSecretKeyBox } from './secret-key-box.ts'
 import type { NodeSettings } from './settings.ts'
-import { tailExports } from './tail-exports.ts'
+import { exportDirectoryOf, tailExports } from './tail-exports.ts'
 import type { TunnelAddresses } from './tunnel-addresses.ts'
 
 /** Memory of relayed responses that is kept for the next ones. */
@@ -36,8 +35,7 @@ export async function linkEngine(
   const { secretKeyFile: file, dataDirectory: directory } = settings
   const secrets = await openSecretKeyBox({ file, directory })
   const nodeBudget = new ByteBudget(settings.fetchInFlightBytesMax)
-  // Kafka takes every directory among its logs for one.
-  const exportDirectory = settings.exportDirectory ?? `${resolve(directory)}-exports`
+  const exportDirectory = exportDirectoryOf(settings.exportDirectory, directory)
   const access = { ...settings.linkAccess, nodePaths: [...settings.linkAccess.nodePaths, exportDirectory] }
   const shared = { clock, random, logger, secrets, access, gates: new BrokerGates(clock) }
   const tunnels = new NodeTunnels({

@@ -15,6 +15,7 @@ import { loadMetaProperties } from '../log/meta-properties.ts'
 import type { NodeFileSystem } from '../log/node-file-system.ts'
 import { CLUSTER_METADATA_TOPIC } from '../metadata/topic-names.ts'
 import type { HeldTopicsFile } from '../replica/held-topics.ts'
+import type { ExportFiles, HiddenExport } from '../replica/hidden-exports.ts'
 import type { ReplicaPeers } from '../replica/replica-peers.ts'
 import { ReplicaSet } from '../replica/replica-set.ts'
 import { SEGMENT_SHARE } from '../replica/tail/local-limit.ts'
@@ -22,6 +23,7 @@ import { lockDirectory } from './directory-lock.ts'
 import type { NodeSettings } from './settings.ts'
 import { SettingsError } from './settings-error.ts'
 import type { Startup } from './startup.ts'
+import { exportDirectoryOf, tailExports } from './tail-exports.ts'
 
 /** Of the file system and the settings of a node. */
 export interface StorageOptions {
@@ -90,6 +92,7 @@ export async function makeReplicas(
     brokerId: settings.nodeId,
     logs: store,
     heldTopics: await openHeldTopics(fs, `${settings.dataDirectory}/lockstep-held-topics`),
+    exportFiles: await openExportFiles(fs, settings),
     file: settings.kafka,
     refusesDamage: topic => topic === stateTopicName,
     storageFailed: error => disk.report(error),
@@ -108,4 +111,21 @@ async function openHeldTopics(fs: NodeFileSystem, path: string): Promise<HeldTop
       `${path} is damaged. Delete it and start the node. Its consistency sets then lose their cuts for a few seconds`,
     ])
   return { topicIds: lines.flat(), save: topicIds => saveFile(fs, path, formatCheckpoint(topicIds)) }
+}
+
+/** If the list is damaged, its exports are never deleted. */
+async function openExportFiles(fs: NodeFileSystem, settings: StorageOptions['settings']): Promise<ExportFiles> {
+  const { dataDirectory, exportDirectory } = settings
+  const path = `${dataDirectory}/lockstep-hidden-exports`
+  const lines = parseCheckpoint((await loadText(fs, path)) ?? '', 6) ?? []
+  const lineOf = ({ topic, topicId, partition, baseOffset, endOffset, timeMs }: HiddenExport): string =>
+    [topic, topicId, partition, baseOffset, endOffset, timeMs].join(' ')
+  return {
+    ...tailExports(exportDirectoryOf(exportDirectory, dataDirectory)),
+    pending: lines.map(([topic = '', topicId, ...numbers]) => {
+      const [partition = -1, baseOffset = -1, endOffset = -1, timeMs = 0] = numbers.map(Number)
+      return { topic, topicId: topicId as Uuid, partition, baseOffset, endOffset, timeMs }
+    }),
+    savePending: pending => saveFile(fs, path, formatCheckpoint(pending.map(lineOf))),
+  }
 }

@@ -2,11 +2,17 @@
  * Keeps what restores cut off as files: segments as Kafka writes them, which its tools read too. Made by the
  * composition root for the link engine.
  */
-import { access, constants, mkdir, open, rename } from 'node:fs/promises'
+import { access, constants, mkdir, open, rename, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { checkExportRemoval, type ExportEvidence } from '../core/evidence.ts'
 import type { ExportedTail, TailExport, TailExports } from '../link/ports/index.ts'
+import type { ExportFiles } from '../replica/hidden-exports.ts'
 
-export function tailExports(exportDirectory: string): TailExports {
+/** The default lies beside the data directory, because Kafka takes every directory among its logs for one. */
+export const exportDirectoryOf = (configured: string | undefined, dataDirectory: string): string =>
+  configured ?? `${resolve(dataDirectory)}-exports`
+
+export function tailExports(exportDirectory: string): TailExports & Pick<ExportFiles, 'discard'> {
   const pathOf = ({ topic, partition, baseOffset, timeMs }: ExportedTail) => {
     const when = new Date(timeMs).toISOString().replaceAll(/[:.]/g, '-')
     const name = `${String(baseOffset).padStart(20, '0')}.log`
@@ -15,6 +21,7 @@ export function tailExports(exportDirectory: string): TailExports {
   return {
     pathOf,
     create: tail => createFile(pathOf(tail)),
+    discard: (tail, evidence) => discardFile(pathOf(tail), evidence),
     assertWritable: () => assertWritable(resolve(exportDirectory)),
   }
 }
@@ -42,6 +49,13 @@ async function createFile(path: string): Promise<TailExport> {
       await syncDirectory(directory)
     },
   }
+}
+
+async function discardFile(path: string, evidence: ExportEvidence): Promise<void> {
+  checkExportRemoval(path, evidence)
+  await unlink(path)
+  // The directory of the topic can have other partitions.
+  for (const directory of [dirname(path), dirname(dirname(path))]) await rmdir(directory).catch(() => {})
 }
 
 async function syncDirectory(path: string): Promise<void> {

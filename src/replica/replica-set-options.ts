@@ -4,6 +4,7 @@ import type { Logger } from '../core/logger.ts'
 import type { Random } from '../core/random.ts'
 import type { LogStore } from '../log/log-store.ts'
 import type { HeldTopicsFile } from './held-topics.ts'
+import type { ExportFiles } from './hidden-exports.ts'
 import type { ReplicaPeers } from './replica-peers.ts'
 
 /** Where partition logs come from. */
@@ -26,6 +27,7 @@ export interface ReplicaSetOptions {
   readonly storageFailed?: (error: unknown) => void
   /** Without it, no hold outlasts the process. */
   readonly heldTopics?: HeldTopicsFile
+  readonly exportFiles?: ExportFiles
   /** Absent on a standalone node, which leads all its partitions. */
   readonly peers?: ReplicaPeers
   readonly clock: Clock

@@ -29,6 +29,7 @@ import { BackgroundFlush } from './background-flush.ts'
 import { type FetchQuery, type FetchTarget, followerOf, type PartitionSource } from './fetch-query.ts'
 import { FollowedPartition } from './following/followed-partition.ts'
 import { HeldTopics } from './held-topics.ts'
+import { HiddenExports } from './hidden-exports.ts'
 import { HostedReplicas, replicaKey } from './hosted-replicas.ts'
 import { Partition } from './partition.ts'
 import { ledElsewhere, PartitionUnavailable, removedReplica } from './partition-unavailable.ts'
@@ -61,6 +62,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   readonly #options: ReplicaSetOptions
   readonly #logger: Logger
   readonly #hosted = new HostedReplicas()
+  readonly #hiddenExports: HiddenExports | undefined
   readonly #flush: BackgroundFlush
   readonly #reopening: Reopening
   /** Role changes that follow from metadata, from a reopened log and from the truncation guard must not interleave. */
@@ -82,8 +84,12 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
       file: options.heldTopics,
       partitions: () => this.partitions,
       bytesMax,
+      onChange: () => void this.#hiddenExports?.onHolds(),
       logger: this.#logger,
     })
+    const { exportFiles: files, clock } = options
+    this.#hiddenExports =
+      files && new HiddenExports({ files, holdOf: this.held.of.bind(this.held), clock, logger: this.#logger })
     this.#settings = new SettingsOfTopics(options)
     this.#reopening = new Reopening(options)
     this.#flush = new BackgroundFlush({
@@ -268,7 +274,9 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     }
     const context = this.#peers?.leadership
     const hold = this.held.of(topic.id, index)
-    const replica = leads ? new Partition({ ...options, context, hold }) : new FollowedPartition(options)
+    const replica = leads
+      ? new Partition({ ...options, context, hold })
+      : new FollowedPartition(options, this.#hiddenExports)
     if (replica instanceof Partition) await replica.lead(assignment)
     if (this.#closed) return
     this.#hosted.set(key, replica)
@@ -371,6 +379,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     this.#peers?.guard.forget(key)
     const name = `${topic.name}-${index}`
     if (replica) await this.#retire(replica, removedReplica(name, why))
+    if (replica && why === 'moved') await this.#hiddenExports?.save(replica, replica.highWatermark)
     try {
       const removed = { topic: topic.name, topicId: topic.id, index, log: replica?.log }
       await deleteReplicaLog({ ...this.#options, deletions: this.deletions }, removed, evidence)

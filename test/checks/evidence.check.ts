@@ -31,6 +31,7 @@ const GATES = [
   'src/link/tasks/acls/acl-sync.ts deleteAndDisown',
   'src/migration/uninstall.ts removeTraces',
   'src/node/client/check/scratch-mirror.ts release',
+  'src/node/tail-exports.ts discardFile',
   'src/plan/files/plan-directory.ts replaceFile',
   'src/plan/scan/missing-grants.ts grantOf',
   'src/schema-registry/reserved-ids.ts remove',

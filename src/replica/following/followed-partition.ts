@@ -5,9 +5,10 @@ import type { TruncationEvidence } from '../../core/evidence.ts'
 import type { PartitionImage } from '../../metadata/metadata-image.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
+import type { HiddenExports } from '../hidden-exports.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { deleteBelow, dropAndSkip, restartAbove, truncateFrom } from '../remove-records.ts'
-import { Replica } from '../replica.ts'
+import { Replica, type ReplicaOptions } from '../replica.ts'
 
 /** Where the next fetch continues, and under which epoch. */
 export interface FollowPosition {
@@ -31,9 +32,15 @@ const SKIPPED_BYTES_MIN = 1024 * 1024
  * fetch. A late response of a deposed leader could otherwise append to or truncate the log.
  */
 export class FollowedPartition extends Replica {
+  readonly #hiddenExports: HiddenExports | undefined
   #problem: string | undefined
   /** The leader epoch of the last attempt to skip. Under load, a follower that kept skipping would never catch up. */
   #skippedEpoch = -1
+
+  constructor(options: ReplicaOptions, hiddenExports?: HiddenExports) {
+    super(options)
+    this.#hiddenExports = hiddenExports
+  }
 
   /** -1 if the partition has no leader. */
   get leader(): number {
@@ -91,6 +98,7 @@ export class FollowedPartition extends Replica {
   /** Drops everything from `offset` on. */
   async truncate(offset: number, evidence: TruncationEvidence, from: FollowPosition): Promise<void> {
     await this.#change(from, async () => {
+      await this.#hiddenExports?.save(this, offset)
       await truncateFrom(this, offset, evidence)
       this.clampHighWatermark()
     })

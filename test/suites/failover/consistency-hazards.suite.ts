@@ -4,8 +4,12 @@
  * matters: the last ones lose nodes for good, and kill the source.
  */
 import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
-import { truncate } from 'node:fs/promises'
+import { globSync } from 'node:fs'
+import { readFile, truncate } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
+import { isControl } from '../../../src/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import { runTool } from '../../support/child-process.ts'
 import {
@@ -187,6 +191,38 @@ test('joined: hidden records reach no consumer and no follower, and a standby ta
   await bank.reports('CONSISTENT')
   await bank.awaitDebits()
   await bank.failOverAt(5)
+})
+
+test('joined: a former leader exports its hidden records, and keeps them until the cut has passed them', {
+  skip,
+}, async () => {
+  const bank = await open('deposed', 'joined')
+  const exported = () =>
+    [...nodes.values()].flatMap(({ dataDirectory }) => globSync(`${dataDirectory}-exports/${bank.debits}-*/0/*.log`))
+  const restartLeader = async (): Promise<void> => {
+    const id = await inSync(bank.debits)
+    await bank.hide(3)
+    // No other leader can fetch the records again.
+    await bank.link.must('pause', [bank.debits])
+    await nodes.get(id)?.stop()
+    await nodes.get(id)?.start()
+    await eventually(async () => {
+      const placement = (await bank.site.node.rest.call('GET', '/placement')) as { misplaced_partitions: unknown[] }
+      deepStrictEqual([await inSync(bank.debits), placement.misplaced_partitions, exported().length], [id, [], 1])
+    }, POLL)
+  }
+  await restartLeader()
+  await bank.link.must('resume', [bank.debits, bank.credits])
+  await bank.transfer(1)
+  await eventually(() => deepStrictEqual(exported(), []), POLL)
+  await restartLeader()
+  await bank.failOverAt(6)
+  const bytes = await readFile(exported()[0] ?? '')
+  const records = [...batchesIn(bytes)].flatMap(batch => (isControl(batch) ? [] : recordsOf(bytes, batch)))
+  deepStrictEqual(
+    records.map(({ value }) => String(value)),
+    ['6', '7', '8'],
+  )
 })
 
 test('joined: a cut that stalls is reported as that, and not as a fault of replication', { skip }, async () => {
