@@ -122,8 +122,8 @@ export type GrantEvidence =
     }
 
 export interface ExportEvidence {
-  readonly exportEnd: number
-  readonly cutEnd: number
+  readonly exportDigest: string
+  readonly committedDigest: string
 }
 
 /** A caller has asked for more than its evidence permits. Nothing was removed. */
@@ -160,9 +160,9 @@ export function checkReplicaRemoval(
   if (!isPermitted) throw new MissingEvidence(`delete the log of ${name}`, evidence)
 }
 
-/** Throws MissingEvidence unless a consistent cut has passed the exported records, so that the mirror has them again. */
+/** Throws MissingEvidence unless the log has the exported batches below its high watermark. */
 export function checkExportRemoval(path: string, evidence: ExportEvidence): void {
-  if (!(isOffset(evidence.exportEnd) && evidence.exportEnd < evidence.cutEnd))
+  if (!evidence.exportDigest || evidence.exportDigest !== evidence.committedDigest)
     throw new MissingEvidence(`delete ${path}`, evidence)
 }
 

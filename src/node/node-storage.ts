@@ -117,14 +117,14 @@ async function openHeldTopics(fs: NodeFileSystem, path: string): Promise<HeldTop
 async function openExportFiles(fs: NodeFileSystem, settings: StorageOptions['settings']): Promise<ExportFiles> {
   const { dataDirectory, exportDirectory } = settings
   const path = `${dataDirectory}/lockstep-hidden-exports`
-  const lines = parseCheckpoint((await loadText(fs, path)) ?? '', 6) ?? []
-  const lineOf = ({ topic, topicId, partition, baseOffset, endOffset, timeMs }: HiddenExport): string =>
-    [topic, topicId, partition, baseOffset, endOffset, timeMs].join(' ')
+  const lines = parseCheckpoint((await loadText(fs, path)) ?? '', 7) ?? []
+  const lineOf = ({ topic, topicId, digest, partition, baseOffset, endOffset, timeMs }: HiddenExport): string =>
+    [topic, topicId, digest, partition, baseOffset, endOffset, timeMs].join(' ')
   return {
     ...tailExports(exportDirectoryOf(exportDirectory, dataDirectory)),
-    pending: lines.map(([topic = '', topicId, ...numbers]) => {
+    pending: lines.map(([topic = '', topicId, digest = '', ...numbers]) => {
       const [partition = -1, baseOffset = -1, endOffset = -1, timeMs = 0] = numbers.map(Number)
-      return { topic, topicId: topicId as Uuid, partition, baseOffset, endOffset, timeMs }
+      return { topic, topicId: topicId as Uuid, digest, partition, baseOffset, endOffset, timeMs }
     }),
     savePending: pending => saveFile(fs, path, formatCheckpoint(pending.map(lineOf))),
   }

@@ -5,14 +5,16 @@
 import { access, constants, mkdir, open, rename, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { checkExportRemoval, type ExportEvidence } from '../core/evidence.ts'
-import type { ExportedTail, TailExport, TailExports } from '../link/ports/index.ts'
-import type { ExportFiles } from '../replica/hidden-exports.ts'
+import type { ExportedTail, TailExports } from '../link/ports/index.ts'
+import type { ExportFile, ExportFiles } from '../replica/hidden-exports.ts'
 
 /** The default lies beside the data directory, because Kafka takes every directory among its logs for one. */
 export const exportDirectoryOf = (configured: string | undefined, dataDirectory: string): string =>
   configured ?? `${resolve(dataDirectory)}-exports`
 
-export function tailExports(exportDirectory: string): TailExports & Pick<ExportFiles, 'discard'> {
+export function tailExports(
+  exportDirectory: string,
+): Omit<TailExports, 'create'> & Pick<ExportFiles, 'create' | 'discard'> {
   const pathOf = ({ topic, partition, baseOffset, timeMs }: ExportedTail) => {
     const when = new Date(timeMs).toISOString().replaceAll(/[:.]/g, '-')
     const name = `${String(baseOffset).padStart(20, '0')}.log`
@@ -34,7 +36,7 @@ const assertWritable = (directory: string): Promise<void> =>
   })
 
 /** Under another name until it is whole. */
-async function createFile(path: string): Promise<TailExport> {
+async function createFile(path: string): Promise<ExportFile> {
   const directory = dirname(path)
   await mkdir(directory, { recursive: true })
   const unfinished = `${path}.part`
@@ -42,6 +44,7 @@ async function createFile(path: string): Promise<TailExport> {
   return {
     // Unlike `write`, this fails if the disk takes only a part.
     append: batches => file.appendFile(batches),
+    abort: () => file.close().finally(() => unlink(unfinished)),
     close: async () => {
       await file.sync()
       await file.close()

@@ -19,7 +19,6 @@ interface HeldTopicsOptions {
   readonly partitions: () => Iterable<Pick<Partition, 'topicId' | 'index' | 'hiddenBytes' | 'holdBack'>>
   /** `lockstep.log.local.max.bytes` */
   readonly bytesMax: number | undefined
-  readonly onChange?: () => void
   readonly logger: Logger
 }
 
@@ -55,7 +54,6 @@ export class HeldTopics {
     if (before.size + holds.size > 0)
       for (const partition of this.#options.partitions())
         if (hasChanged(partition.topicId)) partition.holdBack(this.of(partition.topicId, partition.index))
-    this.#options.onChange?.()
     this.#save()
   }
 

@@ -5,45 +5,58 @@ import { systemClock as clock } from '../core/clock.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'
 import { HiddenExports } from './hidden-exports.ts'
 
-const batchAt = (baseOffset: number) => buildBatch({ baseOffset, records: [{ timestamp: 1n, key: null, value: null }] })
-const read = async ({ offset }: { offset: number }) => ({ kind: 'batches', records: batchAt(offset) })
-const replica = { log: { tail: { startOffset: 0 }, logEndOffset: 6, read } } as never
+const batchAt = (baseOffset: number, timestamp = 1n) =>
+  buildBatch({ baseOffset, records: [{ timestamp, key: null, value: null }] })
+const HIDDEN = [batchAt(4), batchAt(5)]
 
-/** Each call of `nodeAt` is a restart with the cut at that offset. */
-function disk() {
+function replicaWith(highWatermark: number, batches = HIDDEN) {
+  const read = async ({ offset }: { offset: number }) => ({ kind: 'batches', records: batches[offset - 4] })
+  return { highWatermark, log: { tail: { startOffset: 0 }, logEndOffset: 6, read } } as never
+}
+
+/** Each call of `restart` starts a node that has this replica. */
+function disk(close = () => {}) {
   const written: Buffer[] = []
   const errors: string[] = []
+  const discard = async () => written.splice(0)
   const files = {
     pending: [],
     savePending: async (pending: object[]) => Object.assign(files, { pending }),
     pathOf: () => '',
-    create: async () => ({ append: (batches: Buffer) => written.push(batches), close() {} }),
-    discard: () => written.splice(0),
+    create: async () => ({ append: (batches: Buffer) => written.push(batches), close, abort: discard }),
+    discard,
   }
-  const logger = { warn() {}, error: (text: string) => errors.push(text) }
-  const nodeAt = (end?: number) => new HiddenExports({ files, clock, logger, holdOf: () => end && { end } } as never)
-  return { written, errors, files, nodeAt }
+  const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) }
+  const restart = (replica?: object) => {
+    const exports = new HiddenExports({ files, clock, logger, replicaOf: () => replica } as never)
+    exports.close()
+    return exports
+  }
+  return { written, errors, files, restart }
 }
 
-test('only a log with records beyond a cut is exported, until a cut has passed its end', async () => {
-  const { written, files, nodeAt } = disk()
-  for (const end of [undefined, 6, 4]) await nodeAt(end).save(replica, 4)
-  await nodeAt(6).onHolds()
-  deepEqual(written, [batchAt(4), batchAt(5)])
-  await nodeAt(7).onHolds()
+test('an export stays until the same batches are committed', async () => {
+  const { written, files, restart } = disk()
+  await restart().save(replicaWith(4), 4)
+  for (const replica of [undefined, replicaWith(5)]) await restart(replica).discardRefetched()
+  deepEqual(written, HIDDEN)
+  await restart(replicaWith(6)).discardRefetched()
   deepEqual([written, files.pending], [[], []])
 })
 
-test('an export stays after a failover, also if the topic gets a cut again', async () => {
-  const { written, nodeAt } = disk()
-  await nodeAt(4).save(replica, 4)
-  for (const end of [undefined, 100]) await nodeAt(end).onHolds()
-  deepEqual(written, [batchAt(4), batchAt(5)])
-})
+for (const [name, batches] of Object.entries({
+  'an offset gap': [batchAt(5)],
+  'another record': [batchAt(4), batchAt(5, 2n)],
+}))
+  test(`an export stays for good if the log has ${name} in its range`, async () => {
+    const { written, files, restart } = disk()
+    await restart().save(replicaWith(4), 4)
+    await restart(replicaWith(6, batches)).discardRefetched()
+    deepEqual([written, files.pending], [HIDDEN, []])
+  })
 
-test('an export that fails is logged, and does not stop the follower', async () => {
-  const { errors, files, nodeAt } = disk()
-  files.create = () => Promise.reject(new Error('ENOSPC'))
-  await nodeAt(4).save(replica, 4)
-  deepEqual([errors, files.pending], [['could not export the records beyond the cut'], []])
+test('an export that fails is logged, leaves no file, and does not stop the follower', async () => {
+  const { written, errors, files, restart } = disk(() => Promise.reject(new Error('ENOSPC')))
+  await restart().save(replicaWith(4), 4)
+  deepEqual([errors, written, files.pending], [['could not export the records beyond the cut'], [], []])
 })

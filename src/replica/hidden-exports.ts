@@ -1,16 +1,15 @@
 /**
  * Only a leader has the records beyond a cut, and it must drop them once another replica leads. The source may be lost by
- * then, so the node exports them first, and keeps the file until the cut has passed them.
+ * then, so the node exports them first, and keeps the file until its own log has the same batches again.
  */
+import { createHash } from 'node:crypto'
 import { Batcher } from '../core/batcher.ts'
-import { mapAll } from '../core/bounded-work.ts'
-import type { Clock } from '../core/clock.ts'
+import { type Clock, repeat, type Timer } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { ExportEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { batchesIn, completeBytes } from '../protocol/batches/batch-iteration.ts'
-import type { Hold } from './leading/hold-back.ts'
 import type { Replica } from './replica.ts'
 
 interface Tail {
@@ -23,74 +22,113 @@ interface Tail {
 export interface HiddenExport extends Tail {
   readonly topicId: Uuid
   readonly endOffset: number
+  /** Of the offsets and CRCs of its batches. */
+  readonly digest: string
+}
+
+export interface ExportFile {
+  append(batches: Buffer): Promise<void>
+  close(): Promise<void>
+  /** Deletes the unfinished file. */
+  abort(): Promise<void>
 }
 
 export interface ExportFiles {
-  /** The exports that waited for a cut when the node stopped. A node usually loses its leaderships as it stops. */
+  /** The exports that were not compared yet when the node stopped. A node usually loses its leaderships as it stops. */
   readonly pending: readonly HiddenExport[]
   savePending(pending: readonly HiddenExport[]): Promise<void>
   pathOf(tail: Tail): string
-  create(tail: Tail): Promise<{ append(batches: Buffer): Promise<void>; close(): Promise<void> }>
+  create(tail: Tail): Promise<ExportFile>
   discard(tail: Tail, evidence: ExportEvidence): Promise<void>
 }
 
 interface HiddenExportsOptions {
   readonly files: ExportFiles
-  readonly holdOf: (topicId: Uuid, partition: number) => Hold | undefined
+  readonly replicaOf: (topicId: Uuid, partition: number) => Replica | undefined
   readonly clock: Clock
   readonly logger: Logger
 }
 
 const READ_BYTES = 1 << 20
+const CHECK_MS = 5000
+/** An older export stays for good. */
+const PENDING_MS_MAX = 7 * 24 * 3_600_000
 
 export class HiddenExports {
   readonly #options: HiddenExportsOptions
   readonly #pending: Set<HiddenExport>
   readonly #list: Batcher<void, void>
+  readonly #timer: Timer
 
   constructor(options: HiddenExportsOptions) {
+    const { files, clock, logger } = options
     this.#options = options
-    this.#pending = new Set(options.files.pending)
-    this.#list = new Batcher(calls => options.files.savePending([...this.#pending]).then(() => calls), { serial: true })
+    this.#pending = new Set(files.pending)
+    this.#list = new Batcher(calls => files.savePending([...this.#pending]).then(() => calls), { serial: true })
+    this.#timer = repeat(clock, CHECK_MS, () => {
+      this.discardRefetched().catch(error => logger.warn('could not delete an export', { error: messageOf(error) }))
+    })
+  }
+
+  close(): void {
+    this.#timer.cancel()
   }
 
   /** Call it before the records from `offset` on are removed. It never rejects, because replication must go on. */
-  async save(replica: Pick<Replica, 'name' | 'topic' | 'topicId' | 'index' | 'log'>, offset: number): Promise<void> {
-    const { files, holdOf, clock, logger } = this.#options
-    const { name, topic, topicId, index: partition, log } = replica
+  async save({ name, topic, topicId, index: partition, log }: Replica, offset: number): Promise<void> {
+    const { files, clock, logger } = this.#options
     const [baseOffset, endOffset] = [Math.max(offset, log.tail.startOffset), log.logEndOffset]
-    const hold = holdOf(topicId, partition)
-    if (hold === undefined || endOffset <= Math.max(baseOffset, cutEnd(hold))) return
+    if (endOffset <= baseOffset) return
     const tail = { topic, topicId, partition, baseOffset, endOffset, timeMs: clock.nowMs() }
+    let file: ExportFile | undefined
     try {
-      const file = await files.create(tail)
-      for (let next = baseOffset; next < endOffset; ) {
-        const read = await log.read({ offset: next, maxBytes: READ_BYTES, maxOffset: endOffset, minOneBatch: true })
-        if (read.kind !== 'batches') throw new Error(`the log no longer has offset ${next}`)
-        const batches = read.records.subarray(0, completeBytes(read.records))
-        await file.append(batches)
-        next = ([...batchesIn(batches)].at(-1)?.lastOffset ?? endOffset) + 1
-      }
+      file = await files.create(tail)
+      const digest = await readRange(log, tail, file)
+      if (digest === undefined) throw new Error('the log no longer has them')
       await file.close()
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
-      this.#pending.add(tail)
+      this.#pending.add({ ...tail, digest })
       await this.#list.call()
     } catch (error) {
       logger.error('could not export the records beyond the cut', { partition: name, error: messageOf(error) })
+      await file?.abort().catch(() => {})
     }
   }
 
-  /** A cut beyond a file proves that the new leader has fetched its records. After a failover, the file stays. */
-  async onHolds(): Promise<void> {
-    const { files, holdOf, logger } = this.#options
-    await mapAll([...this.#pending], async tail => {
-      const hold = holdOf(tail.topicId, tail.partition)
-      if (hold !== undefined && cutEnd(hold) <= tail.endOffset) return
-      this.#pending.delete(tail)
-      await this.#list.call()
-      if (hold !== undefined) await files.discard(tail, { exportEnd: tail.endOffset, cutEnd: cutEnd(hold) })
-    }).catch(error => logger.warn('could not delete an export', { error: messageOf(error) }))
+  /** Offsets prove nothing: the source may have deleted the records, or replaced them in an unclean election. */
+  async discardRefetched(): Promise<void> {
+    const { files, replicaOf, clock, logger } = this.#options
+    const { size } = this.#pending
+    for (const tail of this.#pending) {
+      const replica = replicaOf(tail.topicId, tail.partition)
+      const isCommitted = replica !== undefined && replica.highWatermark >= tail.endOffset
+      if (isCommitted || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
+      const committedDigest = isCommitted ? await readRange(replica.log, tail) : undefined
+      if (committedDigest !== tail.digest) continue
+      await files.discard(tail, { exportDigest: tail.digest, committedDigest })
+      logger.info('deleted an export whose records the mirror has again', { file: files.pathOf(tail) })
+    }
+    if (this.#pending.size !== size) await this.#list.call()
   }
 }
 
-const cutEnd = (hold: Hold): number => (typeof hold === 'object' ? hold.end : 0)
+/** Resolves to the digest of the batches, or to undefined if the log no longer has the range. */
+async function readRange(
+  log: Replica['log'],
+  { baseOffset, endOffset }: Pick<HiddenExport, 'baseOffset' | 'endOffset'>,
+  copy?: ExportFile,
+): Promise<string | undefined> {
+  const hash = createHash('sha256')
+  for (let next = baseOffset; next < endOffset; ) {
+    const read = await log.read({ offset: next, maxBytes: READ_BYTES, maxOffset: endOffset, minOneBatch: true })
+    if (read.kind !== 'batches') return undefined
+    const batches = read.records.subarray(0, completeBytes(read.records))
+    await copy?.append(batches)
+    next = endOffset
+    for (const { lastOffset, crc } of batchesIn(batches)) {
+      hash.update(`${lastOffset} ${crc} `)
+      next = lastOffset + 1
+    }
+  }
+  return hash.digest('hex')
+}

@@ -32,7 +32,8 @@ const SKIPPED_BYTES_MIN = 1024 * 1024
  * fetch. A late response of a deposed leader could otherwise append to or truncate the log.
  */
 export class FollowedPartition extends Replica {
-  readonly #hiddenExports: HiddenExports | undefined
+  /** Present if the topic was held back when this replica began to follow, until its log agrees with the leader's. */
+  #hiddenExports: HiddenExports | undefined
   #problem: string | undefined
   /** The leader epoch of the last attempt to skip. Under load, a follower that kept skipping would never catch up. */
   #skippedEpoch = -1
@@ -40,6 +41,11 @@ export class FollowedPartition extends Replica {
   constructor(options: ReplicaOptions, hiddenExports?: HiddenExports) {
     super(options)
     this.#hiddenExports = hiddenExports
+  }
+
+  /** True while the log may still have records that this node has held back as the leader. */
+  get isHeldBack(): boolean {
+    return this.#hiddenExports !== undefined
   }
 
   /** -1 if the partition has no leader. */
@@ -85,6 +91,7 @@ export class FollowedPartition extends Replica {
 
   /** Adopts the leader's high watermark and log start offset, capped at the local log end. */
   async heard(leader: LeaderLog, from: FollowPosition): Promise<void> {
+    this.#hiddenExports = undefined
     const { logStartOffset, logEndOffset } = this.log
     if (this.highWatermark >= Math.min(leader.highWatermark, logEndOffset) && logStartOffset >= leader.logStartOffset)
       return

@@ -193,7 +193,7 @@ test('joined: hidden records reach no consumer and no follower, and a standby ta
   await bank.failOverAt(5)
 })
 
-test('joined: a former leader exports its hidden records, and keeps them until the cut has passed them', {
+test('joined: a former leader exports its hidden records, and keeps them until the mirror has them again', {
   skip,
 }, async () => {
   const bank = await open('deposed', 'joined')
