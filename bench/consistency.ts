@@ -51,8 +51,8 @@ const GROUPS = values.offsets ? ['inside'] : []
 const SETS = JSON.stringify({ sets: [{ name: 'inside', topics: ['inside-*'], groups: GROUPS }] })
 /** On two cores, the source's many threads would starve the single thread of the node. */
 const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1', 'group.coordinator.threads': '1' }
-/** A leader goes on noting batches for 10 seconds after the removal of a set. */
-const SETTLE_MS = { on: 3000, off: 11_000 }
+/** A leader notes batches for 10 seconds after the removal of a set, and V8 compiles code again after either change. */
+const SETTLE_MS = 15_000
 const POLL_MS = 125
 const WAIT = { timeoutMs: 180_000, intervalMs: 200 }
 
@@ -148,7 +148,7 @@ async function useSet(site: LiveSite, node: LockstepNode, hasSet: boolean): Prom
     const set = await describeSet(node)
     strictEqual(set?.state, hasSet ? 'CONSISTENT' : undefined, set?.reason ?? 'the set has not changed')
   }, WAIT)
-  await pause(hasSet ? SETTLE_MS.on : SETTLE_MS.off)
+  await pause(SETTLE_MS)
 }
 
 async function describeSet(node: LockstepNode): Promise<NonNullable<LinkData['consistency_sets']>[number] | undefined> {

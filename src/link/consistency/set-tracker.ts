@@ -56,6 +56,7 @@ export class SetTracker {
   readonly #reader: SourceReader
   #search: CutSearch | undefined
   #reading: Promise<void> | undefined
+  #readingSinceMs = 0
   #readError: unknown
   #unfit:
     | { readonly reason: string; readonly atMs: number; readonly untilMs: number; readonly of: CutRecord }
@@ -129,7 +130,10 @@ export class SetTracker {
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
-    this.isPending = search.isPending && halted === undefined && error === undefined && !paused && !this.#reading
+    const mayFind = this.#reading
+      ? clock.monotonicMs() - this.#readingSinceMs < 3 * READING_WAIT_MS
+      : search.isPending && error === undefined
+    this.isPending = mayFind && halted === undefined && !paused
     if (!found?.timeMs || this.#unfit) return
     if (stored) {
       assertKeepsOffsets(members, stored, found)
@@ -160,10 +164,13 @@ export class SetTracker {
       if (search === this.#search) this.#readError = error
     }
     if (this.#reading || this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
+    this.#readingSinceMs = clock.monotonicMs()
     this.#reading = withDeadline(clock, READING_MS_MAX, read, stop).then(() => ended(undefined), ended)
-    await within(this.#reading, clock, READING_WAIT_MS).catch(() => {
+    const waited = within(this.#reading, clock, READING_WAIT_MS).catch(() => {
       this.#readError ??= new Error('the source has not reported the end offsets of all partitions')
     })
+    // The cut of an earlier round must not wait for these readings.
+    if (!search.isPending) await waited
   }
 
   /** The source's own transactions may be split from now on, so no later cut may replace the stored one. */

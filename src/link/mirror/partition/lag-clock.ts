@@ -59,6 +59,8 @@ export class LagClock {
 
   /** Drops the samples that no end offset from this one on needs. */
   forgetBelow(endOffset: number): void {
+    // A mirror that is held back would otherwise scan all samples after every append.
+    if ((this.#samples[1]?.highWatermark ?? Infinity) > endOffset && (this.highWatermark ?? 0) > endOffset) return
     const index = this.#lastReached(endOffset)
     if (index > 0) this.#samples.splice(0, index)
   }
