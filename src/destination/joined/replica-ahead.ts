@@ -20,10 +20,12 @@ export async function replicaAhead(
 ): Promise<string | undefined> {
   const problems = await mapAll(brokers, id =>
     client.listOffset(id, { ...place, timestamp: LATEST, replicaId: DEBUGGING_REPLICA }).then(
-      end => end > offset && `broker ${id} has records up to offset ${end}, but its leader ends at ${offset}`,
-      error => `broker ${id} has not reported its log end offset (${messageOf(error)})`,
+      end =>
+        end > offset &&
+        `broker ${id} has records up to offset ${end}, but its leader ends at ${offset}. Check that the broker can fetch from node ${leader}`,
+      error =>
+        `broker ${id} has not reported its log end offset (${messageOf(error)}). Check that the link coordinator can reach it`,
     ),
   )
-  const problem = problems.find(text => text !== false)
-  return problem && `${problem}. Check that the broker can fetch from node ${leader}`
+  return problems.find(text => text !== false)
 }

@@ -12,7 +12,7 @@ import type { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../ports/index.ts'
-import { mirrorsInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -133,6 +133,15 @@ export class LinkSets {
         state === 'CONSISTENT' && reason !== null && `${subject} shows no new records: ${reason}`,
       ),
     ]
+  }
+
+  /** Why the mirror's hidden records stay hidden. Unlike CUT_STALLED, it also applies to a set that is not CONSISTENT. */
+  stallOf(record: MirrorRecord): string | undefined {
+    const cut = cutOfMirror(this.#parts.desired, record)
+    if (cut?.phase !== 'cut') return undefined
+    const { reason, confirmedMs } = this.tracker(cut.set)
+    if (!cut.reason && this.#parts.clock.nowMs() - Math.max(cut.timeMs ?? 0, confirmedMs) < STALLED_MS) return undefined
+    return `the consistency set "${cut.set}" shows no new records, because ${cut.reason ?? reason}`
   }
 
   /** Why a failover would not set the offsets of one of the set's groups, according to the last sync. */

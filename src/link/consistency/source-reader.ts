@@ -51,6 +51,7 @@ export class SourceReader {
   #described = new Map<string, SourceTopic>()
   readonly #last: Reading = new Map()
   #listingDueMs = 0
+  #description = Promise.resolve()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -73,10 +74,12 @@ export class SourceReader {
   async read(request: Request, topics: readonly ReadTopic[]): Promise<SourceReadings | undefined> {
     const begunMs = this.#clock.monotonicMs()
     const first = await this.#readOnce(request, topics)
-    if (this.#clock.monotonicMs() < this.#listingDueMs) return undefined
+    // The outcome of the last listing stands until the next one.
+    if (this.#clock.monotonicMs() < this.#listingDueMs) return await this.#description.then(() => undefined)
     const second = await this.#readOnce(request, topics)
     // Metadata confirms that the leaders still lead, and that no transaction of the cut can have a further partition.
-    const [, third] = await Promise.all([this.#describe(request, topics), this.#readOnce(request, topics)])
+    this.#description = this.#describe(request, topics)
+    const [, third] = await Promise.all([this.#description, this.#readOnce(request, topics)])
     request.signal.throwIfAborted()
     for (const reading of [first, second, third]) this.#assertSameLeaders(reading, third)
     for (const name of this.#last.keys()) if (!third.has(name)) this.#last.delete(name)

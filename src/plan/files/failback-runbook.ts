@@ -35,7 +35,7 @@ export function failbackRunbook(plan: Plan, failback: Failback, uninstall: Unins
   const notes = [
     'The nodes at the source are Kafka clients, and use the same client file as the link. No application may use that principal, because the write fence does not stop it.',
     hasNodes &&
-      "The source has had Lockstep nodes. If they are not of this plan, start no new ones, and use their context in place of this directory's `context.json`. If neither cluster then is in client mode, a restore truncates, so pass it `--export-divergent` in place of `--recopy` and `--export-dir`.",
+      "The source has had Lockstep nodes. If they are not of this plan, start no new ones, and use their context in place of this directory's `context.json`. If neither cluster then is in client mode, a restore truncates, so pass it `--export-divergent` in place of `--recopy` and `--export-dir`. A topic that the source has purged beyond the failover still needs `--recopy`.",
     plan.choice.mode === 'joined' &&
       plan.destination?.access.file !== undefined &&
       `The way back reads the destination with \`${plan.destination.access.file}\`. If that is an administrator's file, give it the credentials of a user that may only read (docs/sources.md).`,

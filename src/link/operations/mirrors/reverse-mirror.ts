@@ -134,8 +134,8 @@ async function assertReversible(
   // The final syncs, a stalled cut and the release would wait while neither topic is writable.
   const schemas = runtime.schemas.isEnabled ? runtime.schemas.status.blockerOf(record.sourceTopic) : undefined
   if (schemas) throw refuse(schemas.message)
-  const stalled = runtime.sets.conditionsOf(record).find(({ code }) => code === 'CUT_STALLED')
-  if (stalled) throw refuse(stalled.message)
+  const stalled = runtime.sets.stallOf(record)
+  if (stalled !== undefined) throw refuse(stalled)
   const configError = runtime
     .task('TopicConfigsSync')
     ?.errors.find(({ code, topic }) => code === 'INTERNAL_ERROR' && topic === record.mirrorTopic)

@@ -112,10 +112,9 @@ export async function planRestore(
         found.divergence ?? (offset < endOffset && !appender.truncate ? diverged(offset, endOffset) : undefined)
       const refusal =
         offset < endOffset && !divergence && (await appender.truncationRefusal(topic.topicId, partition, offset))
-      if (refusal) throw refuse(refusal)
       const truncation = { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
       const rebatchedEnd = isByRecord ? offset : Math.min(known, offset)
-      return { ...truncation, truncation, logStartOffset, remote, rebatchedEnd, divergence }
+      return { ...truncation, truncation, logStartOffset, remote, rebatchedEnd, divergence, refusal }
     })
     const plan = {
       topic,
@@ -126,6 +125,9 @@ export async function planRestore(
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
     }
     const [first, ...others] = partitions.filter(({ divergence }) => divergence !== undefined)
+    // A recopy truncates nothing.
+    const refusal = !first && partitions.find(each => each.refusal)?.refusal
+    if (refusal) throw refuse(refusal)
     if (!first) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')

@@ -202,7 +202,7 @@ class PartitionVerification {
     // Read the mirror's end first. Otherwise a growing mirror could appear to be ahead of its source.
     const state = await (await this.#openLog()).refresh()
     const source = { from: await request('earliest'), to: await request('latest') }
-    this.#comparesHidden ??= state.highWatermark <= source.from
+    this.#comparesHidden ??= source.from > 0 && (state.visibleEnd ?? Infinity) <= source.from
     // Records beyond the stop offset did not come from the source.
     const stop = stopPoints.find(point => point.partition === partition)?.stopOffset
     return { source, mirror: { from: state.logStartOffset, to: Math.min(stop ?? Infinity, this.#endOf(state)) } }
