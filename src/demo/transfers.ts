@@ -1,6 +1,7 @@
 /** A bank whose transfers are Kafka transactions of version 2: a debit in one topic, and a credit in another. */
-import { checked } from '../client/broker-error.ts'
+import { checked, hasErrorCode } from '../client/broker-error.ts'
 import { sleep } from '../core/clock.ts'
+import { retryUntil } from '../core/time-limit.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { FindCoordinatorApi } from '../protocol/messages/10-find-coordinator.ts'
@@ -18,7 +19,7 @@ const transactionalId = 'bank'
 const PERIOD_MS = 10
 const ABORT_EVERY = 10
 const TRANSACTION_KEY = 1
-const RETRIES_MAX = 1000
+const RETRY_MS = 30_000
 const RETRIED: readonly number[] = [
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -33,16 +34,11 @@ export async function runTransfers(
   onCommit: (transfer: Transfer) => void,
 ): Promise<never> {
   const { leader } = debits
-  const retried = async <T extends { errorCode: number }>(
-    api: string,
-    send: () => Promise<{ response: T }>,
-  ): Promise<T> => {
-    for (let retries = 0; ; retries++) {
-      const { response } = await send()
-      if (!RETRIED.includes(response.errorCode) || retries === RETRIES_MAX) return checked(api, response)
-      await sleep(clock, PERIOD_MS, signal)
-    }
-  }
+  const when = (error: unknown): boolean => RETRIED.some(code => hasErrorCode(error, code))
+  const retrying = <T>(work: () => Promise<T>): Promise<T> =>
+    retryUntil({ clock, signal, when, delay: PERIOD_MS, untilMs: clock.monotonicMs() + RETRY_MS }, work)
+  const retried = <T extends { errorCode: number }>(api: string, send: () => Promise<{ response: T }>): Promise<T> =>
+    retrying(async () => checked(api, (await send()).response))
   // The first lookup creates the coordinator's topic.
   await leader.send(FindCoordinatorApi, { coordinatorKeys: [transactionalId], keyType: TRANSACTION_KEY })
   let producer: { producerId: bigint; producerEpoch: number } = await retried('InitProducerId', () =>
@@ -55,8 +51,10 @@ export async function runTransfers(
     const records = [{ timestamp: BigInt(clock.nowMs()), key: null, value: Buffer.from(JSON.stringify(transfer)) }]
     // Every transaction has its own epoch, so its sequences begin at 0.
     const batches = buildBatch({ producerId, producerEpoch, baseSequence: 0, transactional: true, records })
-    for (const client of [debits, credits])
-      await client.append([{ partition: Math.floor(random() * client.partitions), batches }], transactionalId)
+    for (const client of [debits, credits]) {
+      const partition = Math.floor(random() * client.partitions)
+      await retrying(() => client.append([{ partition, batches }], transactionalId))
+    }
     const committed = id % ABORT_EVERY !== 0
     producer = await retried('EndTxn', () =>
       leader.send(EndTxnApi, { transactionalId, producerId, producerEpoch, committed }),
