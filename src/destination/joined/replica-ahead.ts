@@ -4,7 +4,7 @@ import { DEBUGGING_REPLICA, LATEST } from '../../client/partition-requests.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
 
-export interface FollowedPartition {
+export interface KafkaFollowers {
   readonly topic: string
   readonly partition: number
   readonly leader: number
@@ -15,7 +15,7 @@ export interface FollowedPartition {
 /** The request names the leader epoch, because a broker that does not know it yet can still fetch from the old leader. */
 export async function replicaAhead(
   client: Pick<BrokerClient, 'listOffset'>,
-  { brokers, leader, ...place }: FollowedPartition,
+  { brokers, leader, ...place }: KafkaFollowers,
   offset: number,
 ): Promise<string | undefined> {
   const problems = await mapAll(brokers, id =>

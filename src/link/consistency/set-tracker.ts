@@ -31,7 +31,7 @@ export interface TrackedLink {
 
 /** A round waits this long for the source. It must also check the logs while the source is down. */
 const READING_WAIT_MS = 1000
-const READING_MS_MAX = 120_000
+const ROUND_READS_MS_MAX = 120_000
 /** After a cause that can recur, the mirrors stay visible this long, so that the set does not flap. */
 const QUIET_MS = 60_000
 const QUIET = 'The link then needs up to a minute for a new cut'
@@ -165,7 +165,7 @@ export class SetTracker {
     }
     if (this.#reading || this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
     this.#readingSinceMs = clock.monotonicMs()
-    this.#reading = withDeadline(clock, READING_MS_MAX, read, stop).then(() => ended(undefined), ended)
+    this.#reading = withDeadline(clock, ROUND_READS_MS_MAX, read, stop).then(() => ended(undefined), ended)
     const waited = within(this.#reading, clock, READING_WAIT_MS).catch(() => {
       this.#readError ??= new Error('the source has not reported the end offsets of all partitions')
     })
