@@ -15,12 +15,15 @@ test('a tail is there as a whole or not at all, under the name that Kafka gives 
   const path = exports.pathOf(tail)
   equal(path, join(folder, 'made/when-needed/orders-1970-01-01T00-00-00-000Z/3/00000000000000000017.log'))
   for (const text of ['first', 'second try']) {
-    const file = await exports.create(tail)
-    await file.append(Buffer.from(text.slice(0, 3)))
-    await file.append(Buffer.from(text.slice(3)))
-    await file.close()
+    await exports.write(tail, [Buffer.from(text.slice(0, 3)), Buffer.from(text.slice(3))])
     equal(await readFile(path, 'utf8'), text)
   }
+  function* unreadable() {
+    yield Buffer.from('third')
+    throw new Error('the leader has changed')
+  }
+  await rejects(exports.write(tail, unreadable()), /the leader has changed/)
+  equal(await readFile(path, 'utf8'), 'second try')
   deepEqual(await readdir(dirname(path)), ['00000000000000000017.log'])
 })
 
@@ -39,9 +42,8 @@ test('an export fails if the disk takes only a part of its last batches', async 
   t.after(() => rm(folder, { recursive: true }))
   const script = `
     const { tailExports } = await import(process.argv[1])
-    const file = await tailExports(process.argv[2]).create({ topic: 'a', partition: 0, baseOffset: 0, timeMs: 0 })
-    await file.append(Buffer.alloc(100_000))
-    await file.close()`
+    const tail = { topic: 'a', partition: 0, baseOffset: 0, timeMs: 0 }
+    await tailExports(process.argv[2]).write(tail, [Buffer.alloc(100_000)])`
   const node = [process.execPath, '--input-type=module', '-e', script, import.meta.resolve('./tail-exports.ts'), folder]
   match(spawnSync('sh', ['-c', 'ulimit -f 8 && exec "$@"', 'sh', ...node], { encoding: 'utf8' }).stderr, /EFBIG/)
 })

@@ -5,16 +5,14 @@
 import { access, constants, mkdir, open, rename, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { checkExportRemoval, type ExportEvidence } from '../core/evidence.ts'
-import type { ExportedTail, TailExports } from '../link/ports/index.ts'
-import type { ExportFile, ExportFiles } from '../replica/hidden-exports.ts'
+import type { ExportedTail, TailExports } from '../core/tail-export.ts'
+import type { ExportFiles } from '../replica/hidden-exports.ts'
 
 /** The default lies beside the data directory, because Kafka takes every directory among its logs for one. */
 export const exportDirectoryOf = (configured: string | undefined, dataDirectory: string): string =>
   configured ?? `${resolve(dataDirectory)}-exports`
 
-export function tailExports(
-  exportDirectory: string,
-): Omit<TailExports, 'create'> & Pick<ExportFiles, 'create' | 'discard'> {
+export function tailExports(exportDirectory: string): TailExports & Pick<ExportFiles, 'discard'> {
   const pathOf = ({ topic, partition, baseOffset, timeMs }: ExportedTail) => {
     const when = new Date(timeMs).toISOString().replaceAll(/[:.]/g, '-')
     const name = `${String(baseOffset).padStart(20, '0')}.log`
@@ -22,7 +20,7 @@ export function tailExports(
   }
   return {
     pathOf,
-    create: tail => createFile(pathOf(tail)),
+    write: (tail, batches) => createFile(pathOf(tail), batches),
     discard: (tail, evidence) => discardFile(pathOf(tail), evidence),
     assertWritable: () => assertWritable(resolve(exportDirectory)),
   }
@@ -36,22 +34,23 @@ const assertWritable = (directory: string): Promise<void> =>
   })
 
 /** Under another name until it is whole. */
-async function createFile(path: string): Promise<ExportFile> {
+async function createFile(path: string, batches: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
   const directory = dirname(path)
   await mkdir(directory, { recursive: true })
   const unfinished = `${path}.part`
   const file = await open(unfinished, 'w')
-  return {
+  try {
     // Unlike `write`, this fails if the disk takes only a part.
-    append: batches => file.appendFile(batches),
-    abort: () => file.close().finally(() => unlink(unfinished)),
-    close: async () => {
-      await file.sync()
-      await file.close()
-      await rename(unfinished, path)
-      await syncDirectory(directory)
-    },
+    for await (const bytes of batches) await file.appendFile(bytes)
+    await file.sync()
+    await rename(unfinished, path)
+  } catch (error) {
+    await unlink(unfinished).catch(() => {})
+    throw error
+  } finally {
+    await file.close()
   }
+  await syncDirectory(directory)
 }
 
 async function discardFile(path: string, evidence: ExportEvidence): Promise<void> {

@@ -15,7 +15,7 @@ function replicaWith(highWatermark: number, batches = HIDDEN) {
 }
 
 /** Each call of `restart` starts a node that has this replica. */
-function disk(close = () => {}) {
+function disk(failure?: Error) {
   const written: Buffer[] = []
   const errors: string[] = []
   const discard = async () => written.splice(0)
@@ -23,7 +23,10 @@ function disk(close = () => {}) {
     pending: [],
     savePending: async (pending: object[]) => Object.assign(files, { pending }),
     pathOf: () => '',
-    create: async () => ({ append: (batches: Buffer) => written.push(batches), close, abort: discard }),
+    write: async (_: object, batches: AsyncIterable<Buffer>) => {
+      if (failure) throw failure
+      for await (const each of batches) written.push(each)
+    },
     discard,
   }
   const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) }
@@ -55,8 +58,8 @@ for (const [name, batches] of Object.entries({
     deepEqual([written, files.pending], [HIDDEN, []])
   })
 
-test('an export that fails is logged, leaves no file, and does not stop the follower', async () => {
-  const { written, errors, files, restart } = disk(() => Promise.reject(new Error('ENOSPC')))
+test('an export that fails is logged, and does not stop the follower', async () => {
+  const { written, errors, files, restart } = disk(new Error('ENOSPC'))
   await restart().save(replicaWith(4), 4)
   deepEqual([errors, written, files.pending], [['could not export the records beyond the cut'], [], []])
 })

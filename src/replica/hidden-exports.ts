@@ -8,38 +8,23 @@ import { type Clock, repeat, type Timer } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { ExportEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
+import type { ExportedTail, TailExports } from '../core/tail-export.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { batchesIn, completeBytes } from '../protocol/batches/batch-iteration.ts'
 import type { Replica } from './replica.ts'
 
-interface Tail {
-  readonly topic: string
-  readonly partition: number
-  readonly baseOffset: number
-  readonly timeMs: number
-}
-
-export interface HiddenExport extends Tail {
+export interface HiddenExport extends ExportedTail {
   readonly topicId: Uuid
   readonly endOffset: number
   /** Of the offsets and CRCs of its batches. */
   readonly digest: string
 }
 
-export interface ExportFile {
-  append(batches: Buffer): Promise<void>
-  close(): Promise<void>
-  /** Deletes the unfinished file. */
-  abort(): Promise<void>
-}
-
-export interface ExportFiles {
+export interface ExportFiles extends TailExports {
   /** The exports that were not compared yet when the node stopped. A node usually loses its leaderships as it stops. */
   readonly pending: readonly HiddenExport[]
   savePending(pending: readonly HiddenExport[]): Promise<void>
-  pathOf(tail: Tail): string
-  create(tail: Tail): Promise<ExportFile>
-  discard(tail: Tail, evidence: ExportEvidence): Promise<void>
+  discard(tail: ExportedTail, evidence: ExportEvidence): Promise<void>
 }
 
 interface HiddenExportsOptions {
@@ -80,18 +65,13 @@ export class HiddenExports {
     const [baseOffset, endOffset] = [Math.max(offset, log.tail.startOffset), log.logEndOffset]
     if (endOffset <= baseOffset) return
     const tail = { topic, topicId, partition, baseOffset, endOffset, timeMs: clock.nowMs() }
-    let file: ExportFile | undefined
     try {
-      file = await files.create(tail)
-      const digest = await readRange(log, tail, file)
-      if (digest === undefined) throw new Error('the log no longer has them')
-      await file.close()
+      await files.write(tail, rangeIn(log, tail))
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
-      this.#pending.add({ ...tail, digest })
+      this.#pending.add({ ...tail, digest: await digestOf(log, tail) })
       await this.#list.call()
     } catch (error) {
       logger.error('could not export the records beyond the cut', { partition: name, error: messageOf(error) })
-      await file?.abort().catch(() => {})
     }
   }
 
@@ -103,7 +83,7 @@ export class HiddenExports {
       const replica = replicaOf(tail.topicId, tail.partition)
       const isCommitted = replica !== undefined && replica.highWatermark >= tail.endOffset
       if (isCommitted || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
-      const committedDigest = isCommitted ? await readRange(replica.log, tail) : undefined
+      const committedDigest = isCommitted ? await digestOf(replica.log, tail).catch(() => undefined) : undefined
       if (committedDigest !== tail.digest) continue
       await files.discard(tail, { exportDigest: tail.digest, committedDigest })
       logger.info('deleted an export whose records the mirror has again', { file: files.pathOf(tail) })
@@ -112,23 +92,22 @@ export class HiddenExports {
   }
 }
 
-/** Resolves to the digest of the batches, or to undefined if the log no longer has the range. */
-async function readRange(
-  log: Replica['log'],
-  { baseOffset, endOffset }: Pick<HiddenExport, 'baseOffset' | 'endOffset'>,
-  copy?: ExportFile,
-): Promise<string | undefined> {
-  const hash = createHash('sha256')
+type ExportedRange = Pick<HiddenExport, 'baseOffset' | 'endOffset'>
+
+async function* rangeIn(log: Replica['log'], { baseOffset, endOffset }: ExportedRange): AsyncGenerator<Buffer> {
   for (let next = baseOffset; next < endOffset; ) {
     const read = await log.read({ offset: next, maxBytes: READ_BYTES, maxOffset: endOffset, minOneBatch: true })
-    if (read.kind !== 'batches') return undefined
+    if (read.kind !== 'batches') throw new Error('the log no longer has them')
     const batches = read.records.subarray(0, completeBytes(read.records))
-    await copy?.append(batches)
     next = endOffset
-    for (const { lastOffset, crc } of batchesIn(batches)) {
-      hash.update(`${lastOffset} ${crc} `)
-      next = lastOffset + 1
-    }
+    for (const { lastOffset } of batchesIn(batches)) next = lastOffset + 1
+    yield batches
   }
+}
+
+async function digestOf(log: Replica['log'], range: ExportedRange): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const batches of rangeIn(log, range))
+    for (const { lastOffset, crc } of batchesIn(batches)) hash.update(`${lastOffset} ${crc} `)
   return hash.digest('hex')
 }

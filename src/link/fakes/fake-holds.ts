@@ -58,10 +58,11 @@ export class FakeHolds {
       assertWritable: async () => {
         if (this.exportProblem !== undefined) throw new Error(this.exportProblem)
       },
-      create: async tail => {
-        const parts: Buffer[] = []
-        const store = () => void this.exports.set(pathOf(tail), { ...tail, batches: Buffer.concat(parts) })
-        return { append: async batches => void parts.push(batches), close: () => process.effect('export', store) }
+      write: async (tail, parts) => {
+        const copies: Buffer[] = []
+        for await (const part of parts) copies.push(Buffer.from(part))
+        const batches = Buffer.concat(copies)
+        await process.effect('export', () => void this.exports.set(pathOf(tail), { ...tail, batches }))
       },
     }
   }

@@ -137,19 +137,15 @@ export class PeerCluster {
     const pathOf = ({ topic, partition, baseOffset }: ExportedTail) => `${topic}/${partition}/${baseOffset}`
     return {
       pathOf,
-      create: async tail => {
-        const path = pathOf(tail)
-        const parts: Buffer[] = []
-        return {
-          append: async bytes => void parts.push(Buffer.from(bytes)),
-          close: () =>
-            process.effect('export', () => {
-              const bytes = Buffer.concat(parts)
-              this.exported.set(path, bytes)
-              const { topic, partition, baseOffset } = tail
-              this.exports.push({ topic, partition, baseOffset, bytes })
-            }),
-        }
+      write: async (tail, parts) => {
+        const copies: Buffer[] = []
+        for await (const part of parts) copies.push(Buffer.from(part))
+        const bytes = Buffer.concat(copies)
+        await process.effect('export', () => {
+          this.exported.set(pathOf(tail), bytes)
+          const { topic, partition, baseOffset } = tail
+          this.exports.push({ topic, partition, baseOffset, bytes })
+        })
       },
     }
   }

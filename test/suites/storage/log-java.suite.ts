@@ -236,9 +236,7 @@ test('what a restore exports is a segment for Kafka', { skip }, async () => {
   ]
   const tail = { topic: 'orders', partition: 0, baseOffset: 8, timeMs: Date.UTC(2026, 10, 30) }
   const exports = tailExports(join(directory, 'exports'))
-  const file = await exports.create(tail)
-  for (const batch of batches) await file.append(batch)
-  await file.close()
+  await exports.write(tail, batches)
   const { output, problems } = await dump([exports.pathOf(tail)], ['--deep-iteration', '--print-data-log'])
   equal(problems, '')
   const offsets = output.flatMap(line => /^\| offset: (\d+) /.exec(line)?.[1] ?? [])

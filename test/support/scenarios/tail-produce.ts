@@ -62,9 +62,7 @@ let exportTimeMs = TIME_MS
 /** Writes the file as a node does. */
 export async function exportOf(directory: string, topic: string, batches: Buffer[], partition = 0): Promise<string> {
   const tail = { topic, partition, baseOffset: Number(batches[0]?.readBigInt64BE(0)), timeMs: exportTimeMs++ }
-  const file = await tailExports(directory).create(tail)
-  await file.append(Buffer.concat(batches))
-  await file.close()
+  await tailExports(directory).write(tail, batches)
   return tailExports(directory).pathOf(tail)
 }
 

@@ -23,9 +23,7 @@ export async function* tailFrom(log: ReadableLog, offset: number): AsyncGenerato
 
 /** Resolves when the export is durable. */
 export async function exportTail(exports: TailExports, log: ReadableLog, tail: ExportedTail): Promise<void> {
-  const file = await exports.create(tail)
-  for await (const batches of tailFrom(log, tail.baseOffset)) await file.append(batches)
-  await file.close()
+  await exports.write(tail, tailFrom(log, tail.baseOffset))
 }
 
 /** Counts data records, without transaction markers. */
