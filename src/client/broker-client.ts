@@ -12,6 +12,7 @@ import {
   fetchPartitions,
   findRecords,
   LATEST,
+  listEnds,
   listOffsets,
   offsetForLeaderEpoch,
   type ProducerState,
@@ -25,6 +26,7 @@ const ROOM_BYTES = 16 * 1024
 /** Concurrent calls share one request per broker. A call rejects with its own BrokerError, or a connection's error. */
 export class BrokerClient {
   readonly listOffset
+  readonly listEnds
   readonly findRecord
   readonly endOfEpoch
   readonly #describeProducers
@@ -36,6 +38,7 @@ export class BrokerClient {
 
   constructor(connections: Connections) {
     this.listOffset = perBroker(connections, listOffsets)
+    this.listEnds = perBroker(connections, listEnds)
     this.findRecord = perBroker(connections, findRecords)
     this.endOfEpoch = perBroker(connections, offsetForLeaderEpoch)
     this.#describeProducers = perBroker(connections, describeProducers)

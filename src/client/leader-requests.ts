@@ -2,10 +2,12 @@
 
 import { Backoff } from '../core/backoff.ts'
 import type { Batcher } from '../core/batcher.ts'
+import { mapAll } from '../core/bounded-work.ts'
 import type { Clock } from '../core/clock.ts'
 import {
   type EndsQuery,
   type OffsetSpec,
+  type PartitionEnd,
   partitionOf,
   type SourcePartition,
   type SourceTopic,
@@ -17,7 +19,6 @@ import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
 import type { BrokerClient } from './broker-client.ts'
 import { explainEmptyFetch } from './empty-fetch.ts'
 import {
-  DEBUGGING_REPLICA,
   EARLIEST,
   EARLIEST_LOCAL,
   type Fetched,
@@ -169,16 +170,25 @@ export class SourcePartitions {
     const { includesUnreplicated, partitions, signal } = query
     const { client, describeTopic, remote } = this.#options
     const known = query.known ?? (await describeTopic(topic, signal))
-    const lookup = { timestamp: LATEST, ...(includesUnreplicated && { replicaId: DEBUGGING_REPLICA }) }
-    const ends = (partitions ?? [...known.partitions.keys()]).map(partition =>
-      this.#atLeader({ topic, partition, signal, known }, async (leader, of) => {
-        if (of.topicId !== known.topicId) throw new SourceError('unknown-topic', `topic ${topic} was recreated`)
-        const offset = await client.listOffset(leader, { ...of, ...lookup }, signal)
+    const wanted = partitions ?? [...known.partitions.keys()]
+    // By partition. A further attempt requests only those that are missing.
+    const found: PartitionEnd[] = []
+    const readAt = async ([leader, led]: [number, SourcePartition[]]): Promise<void> => {
+      if (leader < 0) throw this.#noLeader(topic, led[0]?.partition ?? -1)
+      const offsets = await client.listEnds(leader, { topic, partitions: led, includesUnreplicated }, signal)
+      led.forEach(({ partition, leaderEpoch }, index) => {
+        const offset = offsets[index] ?? -1
         if (offset < 0) throw new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}`)
-        return { offset, leaderEpoch: of.leaderEpoch }
-      }),
-    )
-    return { topicId: known.topicId, ends: await Promise.all(ends) }
+        found[partition] = { offset, leaderEpoch }
+      })
+    }
+    await this.#retrying({ topic, signal, known }, described => {
+      if (described.topicId !== known.topicId)
+        return Promise.reject(new SourceError('unknown-topic', `topic ${topic} was recreated`))
+      const missing = wanted.filter(partition => !found[partition]).map(index => knownPartition(described, index))
+      return mapAll([...Map.groupBy(missing, ({ leader }) => leader)], readAt)
+    })
+    return { topicId: known.topicId, ends: wanted.map(partition => found[partition] as PartitionEnd) }
   }
 
   /**
@@ -278,20 +288,36 @@ export class SourcePartitions {
     )
   }
 
-  /** The first attempt uses the `known` metadata, if the caller has just read it. */
-  async #atLeader<T>(
-    { topic, partition, signal, known }: TopicPartition & Pick<BatchRange, 'signal' | 'known'>,
+  #atLeader<T>(
+    place: TopicPartition & Pick<BatchRange, 'signal' | 'known'>,
     send: (leader: number, partition: Required<TopicPartition>) => Promise<T>,
+  ): Promise<T> {
+    const { topic, partition } = place
+    return this.#retrying(place, described => {
+      const { leader, leaderEpoch } = knownPartition(described, partition)
+      if (leader < 0) return Promise.reject(this.#noLeader(topic, partition))
+      return send(leader, { topic, topicId: described.topicId, partition, leaderEpoch })
+    })
+  }
+
+  #noLeader(topic: string, partition: number): SourceError {
+    return new SourceError('retriable', `${topic}-${partition} has no leader at the ${this.#options.remote}`)
+  }
+
+  /**
+   * The first attempt uses the `known` metadata, if the caller has just read it. If `send` throws instead of rejecting,
+   * no attempt follows.
+   */
+  async #retrying<T>(
+    { topic, signal, known }: Pick<TopicPartition & BatchRange, 'topic' | 'signal' | 'known'>,
+    send: (described: SourceTopic) => Promise<T>,
   ): Promise<T> {
     const { describeTopic, random, retryBackoffMs } = this.#options
     const backoff = new Backoff({ initialMs: retryBackoffMs, maxMs: BACKOFF_MS_MAX, random })
     for (let attempt = 1; ; attempt++) {
-      const described = known && attempt === 1 ? known : await describeTopic(topic, signal)
-      const { leader, leaderEpoch } = knownPartition(described, partition)
+      const sent = send(known && attempt === 1 ? known : await describeTopic(topic, signal))
       try {
-        if (leader < 0)
-          throw new SourceError('retriable', `${topic}-${partition} has no leader at the ${this.#options.remote}`)
-        return await send(leader, { topic, topicId: described.topicId, partition, leaderEpoch })
+        return await sent
       } catch (error) {
         signal?.throwIfAborted()
         const cause = sourceErrorOf(error)

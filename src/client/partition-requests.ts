@@ -2,6 +2,7 @@
 import { offsetFromWire, offsetToWire } from '../core/offset.ts'
 import { type Uuid, ZERO_UUID } from '../core/uuid.ts'
 import { abortedBatchesOf } from '../protocol/batches/committed-batches.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { FetchApi } from '../protocol/messages/01-fetch.ts'
 import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
 import { OffsetForLeaderEpochApi } from '../protocol/messages/23-offset-for-leader-epoch.ts'
@@ -36,10 +37,16 @@ function entriesOf<Entry extends { readonly partitionIndex: number; readonly err
   api: string,
   topics: readonly { readonly name: string; readonly partitions: readonly Entry[] }[],
 ): (item: TopicPartition) => Entry {
-  const entries = new Map<string, Entry>()
-  for (const { name: topic, partitions } of topics)
-    for (const entry of partitions) entries.set(keyOf({ topic, partition: entry.partitionIndex }), entry)
-  return item => checked(`${api} for ${keyOf(item)}`, entries.get(keyOf(item)))
+  const entries = new Map<string, Entry[]>()
+  for (const { name, partitions } of topics) {
+    const ofTopic = entries.get(name) ?? []
+    entries.set(name, ofTopic)
+    for (const entry of partitions) ofTopic[entry.partitionIndex] = entry
+  }
+  return item => {
+    const entry = entries.get(item.topic)?.[item.partition]
+    return entry?.errorCode === ErrorCode.NONE ? entry : checked(`${api} for ${keyOf(item)}`, entry)
+  }
 }
 
 export const LATEST = -1n as const
@@ -103,6 +110,33 @@ export const listOffsets: SharedApi<OffsetLookup & { readonly timestamp: LogBoun
   async send(connection, items) {
     const resultOf = await findRecords.send(connection, items)
     return item => resultOf(item).offset
+  },
+}
+
+export interface EndsLookup {
+  readonly topic: string
+  readonly partitions: readonly { readonly partition: number; readonly leaderEpoch: number }[]
+  readonly includesUnreplicated: boolean
+}
+
+/** The ends of a topic's partitions, in their order. One call for each partition would cost several times as much. */
+export const listEnds: SharedApi<EndsLookup, number[]> = {
+  keyOf: ({ topic }) => topic,
+  variantOf: ({ includesUnreplicated }) => String(includesUnreplicated),
+  async send(connection, items) {
+    const replicaId = items[0].includesUnreplicated ? DEBUGGING_REPLICA : CONSUMER
+    const topics = items.map(({ topic: name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partition, leaderEpoch }) => ({
+        partitionIndex: partition,
+        currentLeaderEpoch: leaderEpoch,
+        timestamp: LATEST,
+      })),
+    }))
+    const { response } = await connection.send(ListOffsetsApi, { replicaId, isolationLevel: 0, topics, timeoutMs: 0 })
+    const entryOf = entriesOf('ListOffsets', response.topics)
+    return ({ topic, partitions }) =>
+      partitions.map(({ partition }) => offsetFromWire(entryOf({ topic, partition }).offset))
   },
 }
 

@@ -31,6 +31,8 @@ export class HeldTopics {
   /** Undefined until the link state is replayed. */
   #holds: ReadonlyMap<string, TopicHold> | undefined
   #stored: ReadonlySet<string>
+  /** The holds whose topics are known to be the stored ones. */
+  #storedHolds: ReadonlyMap<string, TopicHold> | undefined
   #saving: Promise<void> | undefined
 
   constructor(options: HeldTopicsOptions) {
@@ -78,9 +80,13 @@ export class HeldTopics {
   /** The next call repeats a write that has failed. */
   #save(): void {
     const { file, logger } = this.#options
-    if (!this.#holds || this.#saving) return
+    if (!this.#holds || this.#holds === this.#storedHolds || this.#saving) return
     const topicIds = [...this.#holds.keys()]
-    if (topicIds.length === this.#stored.size && topicIds.every(id => this.#stored.has(id))) return
+    if (topicIds.length === this.#stored.size && topicIds.every(id => this.#stored.has(id))) {
+      this.#storedHolds = this.#holds
+      return
+    }
+    this.#storedHolds = undefined
     const write = async (): Promise<void> => {
       await file?.save(topicIds)
       this.#stored = new Set(topicIds)

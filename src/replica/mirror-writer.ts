@@ -26,7 +26,7 @@ export interface MirrorState {
   readonly highWatermark: number
   readonly lastStableOffset: number
   /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
-  readonly visibleEnd?: number
+  readonly visibleEnd?: number | undefined
   readonly leaderEpoch: number
   /** No batch on disk, not even below the log start. */
   readonly isEmpty: boolean
@@ -62,13 +62,13 @@ export class MirrorWriter {
   }
 
   state(): MirrorState {
-    const { log, highWatermark, lastStableOffset, leaderEpoch } = this.#partition
+    const { log, highWatermark, lastStableOffset, leaderEpoch, isHeldBack, visibleEnd } = this.#partition
     const { logStartOffset, logEndOffset, sizeBytes } = log
     const { isPartial, startOffset } = log.tail
     // The brokers compact what this node has dropped.
     const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
     const isEmpty = sizeBytes === 0 && !isPartial
-    const state: MirrorState & { visibleEnd?: number } = {
+    const state: MirrorState = {
       logStartOffset,
       logEndOffset,
       highWatermark,
@@ -76,9 +76,8 @@ export class MirrorWriter {
       leaderEpoch,
       isEmpty,
       cleanedOffset,
+      visibleEnd: isHeldBack ? visibleEnd : undefined,
     }
-    const { isHeldBack, visibleEnd } = this.#partition
-    if (isHeldBack) state.visibleEnd = visibleEnd
     const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
     if (missingRange)
       Object.assign(state, {

@@ -219,3 +219,26 @@ test('with known metadata, the ends of some partitions take one request', async 
   assert.equal((await during(until, source.topicEnds('orders', query))).ends.length, 1)
   assert.equal(kafka.requests.length, 1)
 })
+
+test('the ends keep their order across leaders, and a further attempt requests only the missing ones', async t => {
+  const { kafka, source, until } = await startBench(t, { brokers: 2 })
+  for (const [index, partition] of kafka.addTopic('orders', [1, 2, 1]).partitions.entries()) partition.end = 10 + index
+  const [topic] = await during(until, source.describeTopics(['orders']))
+  assert.ok(topic)
+  const query = { includesUnreplicated: false, partitions: [2, 1, 0], signal: t.signal }
+  const current = await during(until, source.topicEnds('orders', query))
+  assert.deepEqual(
+    current.ends.map(({ offset }) => offset),
+    [12, 11, 10],
+  )
+  const partitions = topic.partitions.map(each => (each.leader === 2 ? { ...each, leader: -1 } : each))
+  kafka.requests.length = 0
+  assert.deepEqual(
+    await during(until, source.topicEnds('orders', { ...query, known: { ...topic, partitions } })),
+    current,
+  )
+  assert.deepEqual(kafka.requests.filter(name => name.startsWith('ListOffsets')).sort(), [
+    'ListOffsets@1',
+    'ListOffsets@2',
+  ])
+})

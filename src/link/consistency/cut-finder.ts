@@ -58,7 +58,7 @@ interface Transaction {
   outcome: 'commit' | 'abort' | undefined
   isChosen: boolean
   readonly parts: Part[]
-  readonly commits: OffsetCommit[]
+  commits: readonly OffsetCommit[]
 }
 
 /** The records of one transaction in one log. */
@@ -79,9 +79,15 @@ class Log {
   limit = 0
   /** In the order of their first offsets. */
   parts: Part[] = []
-  readonly open = new Map<string, Part>()
+  /**
+   * By producer id. Each cut replaces the map, and no entry is deleted. V8 would otherwise allocate a table in its old
+   * generation for most markers, and run full collections more often.
+   */
+  open = new Map<string, Part | undefined>()
   /** The batches of several records, which a cut must not split. */
   spans: BatchOutline[] = []
+  /** The groups' offsets in this log. */
+  readonly offsets = new Map<string, OffsetCommit>()
 }
 
 /** The last transaction of a producer id. Its producer continues with another id, so rule 2 cannot see what follows. */
@@ -101,8 +107,6 @@ const isMissed = ({ transaction, first, log }: Part): boolean =>
 export class CutFinder {
   readonly #logs: readonly Log[]
   readonly #producers = new Map<string, Producer>()
-  /** By group and log. */
-  readonly #offsets = new Map<string, OffsetCommit>()
   /**
    * The first floor. The finder has missed the markers before its first batches, so a transaction with a record below
    * this floor may have committed. No cut is valid until each of them is chosen or aborted.
@@ -120,12 +124,12 @@ export class CutFinder {
 
   /** Takes the offsets that the groups had before the first floor was read, in the order of their commits. */
   addCommitted(commits: readonly OffsetCommit[]): void {
-    for (const commit of commits) this.#offsets.set(keyOf(commit), commit)
+    for (const commit of commits) this.#log(commit.log).offsets.set(commit.group, commit)
   }
 
   /** Takes the batches of a log in order. Returns false for a producer that does not use transaction version 2. */
   add(index: number, batch: BatchOutline, commits?: readonly OffsetCommit[]): boolean {
-    const [kind, first, end, producerId, epoch] = batch
+    const { 0: kind, 1: first, 2: end, 3: producerId, 4: epoch } = batch
     const log = this.#log(index)
     if (end - first > 1) log.spans.push(batch)
     if (kind === 'plain') return true
@@ -133,11 +137,12 @@ export class CutFinder {
     if (kind === 'data') {
       const part = open ?? this.#begin(log, batch)
       part.end = end
-      for (const commit of commits ?? []) part.transaction.commits.push(commit)
-      return part.transaction.epoch === epoch
+      const { transaction } = part
+      if (commits) transaction.commits = transaction.commits.length > 0 ? transaction.commits.concat(commits) : commits
+      return transaction.epoch === epoch
     }
     if (!open) return true
-    log.open.delete(producerId)
+    log.open.set(producerId, undefined)
     open.marker = first
     open.transaction.outcome = kind
     return epoch > open.transaction.epoch
@@ -165,7 +170,7 @@ export class CutFinder {
     return this.#blocker() ?? { kind: 'cut', cut: this.#cut() }
   }
 
-  #begin(log: Log, [, first, end, producerId, epoch]: BatchOutline): Part {
+  #begin(log: Log, { 1: first, 2: end, 3: producerId, 4: epoch }: BatchOutline): Part {
     let producer = this.#producers.get(producerId)
     if (!producer) {
       producer = { id: producerId, byEpoch: new Map(), nextEpoch: epoch }
@@ -209,9 +214,8 @@ export class CutFinder {
   }
 
   #apply(commit: OffsetCommit): void {
-    const key = keyOf(commit)
-    if (commit.at > (this.#offsets.get(key)?.at ?? -1)) this.#offsets.set(key, commit)
     const log = this.#log(commit.log)
+    if (commit.at > (log.offsets.get(commit.group)?.at ?? -1)) log.offsets.set(commit.group, commit)
     // Kafka accepts a commit beyond the log end.
     log.consumed = Math.max(log.consumed, Math.min(commit.offset, log.limit))
     log.cut = Math.max(log.cut, log.consumed)
@@ -220,6 +224,8 @@ export class CutFinder {
   #forgetBelowCut(): void {
     for (const log of this.#logs) {
       log.parts = log.parts.filter(part => !isBelowCut(part))
+      log.open = new Map()
+      for (const part of log.parts) if (part.marker === Infinity) log.open.set(part.transaction.producer.id, part)
       log.spans = log.spans.filter(([, , end]) => end > log.cut)
     }
     for (const { id, byEpoch } of this.#producers.values()) {
@@ -240,21 +246,28 @@ export class CutFinder {
 
   #cut(): Cut {
     const commits = new Set<Transaction>()
-    const neededFrom = this.#logs.map(() => Number.POSITIVE_INFINITY)
-    const logs = this.#logs.map(({ parts, cut: end }) => {
-      const open = parts.filter(({ first }) => first < end)
-      const aborted = open.filter(({ transaction }) => !transaction.isChosen)
-      for (const { transaction } of open) if (transaction.isChosen) commits.add(transaction)
-      // Kafka Streams deletes its input once a commit has returned, which can be before the markers are written.
-      for (const commit of aborted.flatMap(({ transaction }) => transaction.commits))
-        neededFrom[commit.log] = Math.min(neededFrom[commit.log] ?? 0, this.#offsets.get(keyOf(commit))?.offset ?? 0)
-      return { end, stableEnd: open[0]?.first ?? end, aborts: aborted.length }
+    const aborted = new Set<Transaction>()
+    const offsets: OffsetCommit[] = []
+    const logs = this.#logs.map(({ cut: end }) => ({ end, stableEnd: end, aborts: 0, neededFrom: Infinity }))
+    logs.forEach((cut, index) => {
+      const log = this.#log(index)
+      for (const commit of log.offsets.values()) offsets.push(commit)
+      for (const { transaction, first } of log.parts) {
+        if (first >= cut.end) break
+        cut.stableEnd = Math.min(cut.stableEnd, first)
+        if (transaction.isChosen) commits.add(transaction)
+        else {
+          cut.aborts++
+          aborted.add(transaction)
+        }
+      }
     })
-    return {
-      logs: logs.map((log, index) => ({ ...log, neededFrom: neededFrom[index] ?? 0 })),
-      commits: [...commits].map(({ producer, epoch }) => ({ producerId: producer.id, epoch })),
-      offsets: [...this.#offsets.values()],
+    // Kafka Streams deletes its input once a commit has returned, which can be before the markers are written.
+    for (const { log, group } of [...aborted].flatMap(transaction => transaction.commits)) {
+      const input = logs[log]
+      if (input) input.neededFrom = Math.min(input.neededFrom, this.#log(log).offsets.get(group)?.offset ?? 0)
     }
+    return { logs, commits: [...commits].map(({ producer, epoch }) => ({ producerId: producer.id, epoch })), offsets }
   }
 
   #log(index: number): Log {
@@ -263,5 +276,3 @@ export class CutFinder {
     return log
   }
 }
-
-const keyOf = ({ group, log }: OffsetCommit): string => `${log} ${group}`

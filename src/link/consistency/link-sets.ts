@@ -210,6 +210,7 @@ export class LinkSets {
     const { destination, nodes } = this.#parts
     const remote = requests.filter(({ topicId, partition }) => !destination.leads(topicId, partition))
     const collected = await Promise.all([this.outlines.collect(requests), nodes.outlines(this.#link.linkId, remote)])
+    if (remote.length === 0 && collected[0].length === requests.length) return collected[0]
     const nameOf = ({ topicId, partition }: Omit<OutlineRequest, 'from'>): string => `${topicId}-${partition}`
     const byName = Map.groupBy(collected.flat(), nameOf)
     // Two nodes can both respond for a partition whose leader is changing.

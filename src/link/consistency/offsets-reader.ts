@@ -126,7 +126,7 @@ export class OffsetsReader {
     if (cursor.leaderEpoch > read.leaderEpoch) throw newLeader(read.partition)
     const batch = outlineOf(cursor, read.position)
     if (!batch) throw compacted(read.partition)
-    const [kind, first, end] = batch
+    const { 0: kind, 1: first, 2: end } = batch
     const isMarker = kind === 'commit' || kind === 'abort'
     const commits = isMarker ? [] : this.#commitsIn(cursor, first >= read.newFrom)
     if (kind === 'plain') finder.addCommitted(commits)

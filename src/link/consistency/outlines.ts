@@ -67,7 +67,10 @@ export class Outlines {
     const state = isIntact ? before : (metrics.logState() ?? before)
     const { logStartOffset, logEndOffset, visibleEnd } = state
     const { end, batches } = outline
-    Object.assign(outline, { from: end, batches: [], collectedMs: clock.monotonicMs(), logEndOffset })
+    outline.from = end
+    outline.batches = []
+    outline.collectedMs = clock.monotonicMs()
+    outline.logEndOffset = logEndOffset
     return {
       topicId,
       partition,
@@ -110,9 +113,8 @@ export class Outlines {
     for (let position = 0; cursor.moveTo(records, position) === 'whole'; position += cursor.sizeBytes) {
       const batch = outlineOf(cursor, outline.end)
       if (!batch) return false
-      const [kind, first, end] = batch
-      if (kind !== 'plain' || end - first > 1) outline.batches.push(batch)
-      outline.end = end
+      if (cursor.isTransactional || cursor.recordCount > 1) outline.batches.push(batch)
+      outline.end = batch[2]
     }
     return true
   }

@@ -55,6 +55,7 @@ export class SetTracker {
   readonly #parts: TrackerParts
   readonly #reader: SourceReader
   #search: CutSearch | undefined
+  readonly #checkedSearches = new WeakSet<CutSearch>()
   #reading: Promise<void> | undefined
   #readingSinceMs = 0
   #readError: unknown
@@ -65,7 +66,7 @@ export class SetTracker {
   #stall = { ms: 0, atMs: 0 }
   #advancedMs = 0
   /** The highest log end offset that each partition has reported. */
-  readonly #logEnds = new Map<string, number>()
+  readonly #logEnds = new Map<Uuid, number[]>()
 
   constructor(parts: TrackerParts) {
     this.#parts = parts
@@ -136,7 +137,9 @@ export class SetTracker {
     this.isPending = mayFind && halted === undefined && !paused
     if (!found?.timeMs || this.#unfit) return
     if (stored) {
-      assertKeepsOffsets(members, stored, found)
+      // A search forgets no offset, so only its first cut can lack one.
+      if (!this.#checkedSearches.has(search)) assertKeepsOffsets(members, stored, found)
+      this.#checkedSearches.add(search)
       await this.#store(stored, found)
       return this.#compare(search, found, all)
     }
@@ -207,10 +210,11 @@ export class SetTracker {
       )
     let hasGrown = false
     for (const { topicId, partition, logEndOffset } of outlines.filter(outline => outline !== undefined)) {
-      const name = `${topicId}-${partition}`
-      const highest = this.#logEnds.get(name) ?? logEndOffset
+      const ends = this.#logEnds.get(topicId) ?? []
+      const highest = ends[partition] ?? logEndOffset
       hasGrown ||= logEndOffset > highest
-      this.#logEnds.set(name, Math.max(highest, logEndOffset))
+      ends[partition] = Math.max(highest, logEndOffset)
+      this.#logEnds.set(topicId, ends)
     }
     if (!hasGrown) return
     // The mirrors need time to catch up after an outage, so one pause counts for only a part of the limit.

@@ -36,6 +36,9 @@ export interface SourceReadings extends Readings {
 /** By topic name. */
 type Reading = Map<string, readonly ReadEnd[]>
 
+/** `flat` is many times slower. */
+const endsOf = (reading: Reading): ReadEnd[] => ([] as ReadEnd[]).concat(...reading.values())
+
 interface Request {
   readonly source: SourceCluster
   readonly members: SetMembers
@@ -84,12 +87,12 @@ export class SourceReader {
     for (const reading of [first, second, third]) this.#assertSameLeaders(reading, third)
     for (const name of this.#last.keys()) if (!third.has(name)) this.#last.delete(name)
     this.periodMs = Math.max(this.#clock.monotonicMs(), this.#listingDueMs) - begunMs
-    const offsetsOf = (reading: Reading): number[] => [...reading.values()].flat().map(({ offset }) => offset)
+    const offsetsOf = (reading: Reading): number[] => endsOf(reading).map(({ offset }) => offset)
     return {
       floor: offsetsOf(first),
       horizon: offsetsOf(second),
       limit: offsetsOf(third),
-      ends: [...third.values()].flat(),
+      ends: endsOf(third),
     }
   }
 
@@ -120,7 +123,12 @@ export class SourceReader {
       offset,
       leaderEpoch,
     }))
-    await this.#checkElections(request, name, ends)
+    const last = this.#last.get(name)
+    const isUnchanged = ends.every(
+      ({ partition, leaderEpoch }, index) =>
+        last?.[index]?.partition === partition && last[index].leaderEpoch === leaderEpoch,
+    )
+    if (!isUnchanged) await this.#checkElections(request, name, ends)
     signal.throwIfAborted()
     this.#last.set(name, ends)
     return ends

@@ -10,7 +10,7 @@ export interface MirrorLogState {
   /** Absent if only `openTransactions` can hold it below the high watermark, and in the state of older nodes. */
   readonly lastStableOffset?: number
   /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
-  readonly visibleEnd?: number
+  readonly visibleEnd?: number | undefined
   readonly leaderEpoch: number
   /** True if the log has no batch, even below its start offset. Its first batch may then begin below the log end. */
   readonly isEmpty: boolean

@@ -100,7 +100,8 @@ function usualEndMarker(cursor: BatchCursor): ControlRecord | undefined {
   const isUsual = attributes === (attributeBit.control | attributeBit.transactional) && recordCount === 1
   if (!isUsual || sizeBytes !== HEADER_BYTES + END_MARKER.length) return undefined
   const start = position + HEADER_BYTES
-  if (!END_MARKER.every((byte, index) => byte < 0 || buffer[start + index] === byte)) return undefined
+  for (let index = 0; index < END_MARKER.length; index++)
+    if (END_MARKER[index] !== -1 && END_MARKER[index] !== buffer[start + index]) return undefined
   const type = controlTypeNames[buffer.readUInt8(start + END_MARKER_AT.type)]
   if (type !== 'abort' && type !== 'commit') return undefined
   return { type, offset, coordinatorEpoch: buffer.readInt32BE(start + END_MARKER_AT.coordinatorEpoch) }

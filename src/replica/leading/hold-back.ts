@@ -6,12 +6,15 @@ export type Hold = VisibleEnd | 'present' | 'unknown'
 
 export class HoldBack {
   #hold: Hold | undefined
+  /** Copies of the hold's offsets, because every append reads them several times. */
+  #end = 0
+  #stableEnd: number | undefined
   /** A consumer or a follower may have seen everything below it. No hold can take that back. */
   #shownEnd: number
   #appends: { readonly endOffset: number; readonly bytes: number }[] = []
 
   constructor(hold: Hold | undefined, log: { readonly logEndOffset: number; readonly highWatermark: number }) {
-    this.#hold = hold
+    this.#take(hold)
     this.#shownEnd = hold === 'present' ? log.logEndOffset : log.highWatermark
   }
 
@@ -25,14 +28,12 @@ export class HoldBack {
 
   /** Infinite without a hold. */
   get limit(): number {
-    if (this.#hold === undefined) return Number.POSITIVE_INFINITY
-    return Math.max(this.#shownEnd, typeof this.#hold === 'object' ? this.#hold.end : 0)
+    return this.#hold === undefined ? Number.POSITIVE_INFINITY : Math.max(this.#shownEnd, this.#end)
   }
 
   /** A log that was reopened no longer knows which transactions end in its hidden part, so the hold states that. */
   get stableLimit(): number {
-    if (this.#hold === 'unknown') return 0
-    return typeof this.#hold === 'object' ? this.#hold.stableEnd : Number.POSITIVE_INFINITY
+    return this.#stableEnd ?? Number.POSITIVE_INFINITY
   }
 
   /** The size of the hidden records. Those from before a restart count by whole segments. */
@@ -43,7 +44,7 @@ export class HoldBack {
   change(hold: Hold | undefined, logEndOffset: number): void {
     const showsAll = !this.isKnown && hold === 'present'
     this.#shownEnd = showsAll ? logEndOffset : Math.min(this.limit, logEndOffset)
-    this.#hold = hold
+    this.#take(hold)
     this.#keepAppendsUpTo(logEndOffset)
   }
 
@@ -59,6 +60,13 @@ export class HoldBack {
   truncated(logEndOffset: number): void {
     this.#shownEnd = Math.min(this.#shownEnd, logEndOffset)
     this.#keepAppendsUpTo(logEndOffset)
+  }
+
+  #take(hold: Hold | undefined): void {
+    const cut = typeof hold === 'object' ? hold : undefined
+    this.#hold = hold
+    this.#end = cut?.end ?? 0
+    this.#stableEnd = hold === 'unknown' ? 0 : cut?.stableEnd
   }
 
   #keepAppendsUpTo(logEndOffset: number): void {
