@@ -9,9 +9,9 @@ const batchAt = (baseOffset: number, timestamp = 1n) =>
   buildBatch({ baseOffset, records: [{ timestamp, key: null, value: null }] })
 const HIDDEN = [batchAt(4), batchAt(5)]
 
-function replicaWith(highWatermark: number, batches = HIDDEN) {
+function replicaWith(highWatermark: number, batches = HIDDEN, more = {}) {
   const read = async ({ offset }: { offset: number }) => ({ kind: 'batches', records: batches[offset - 4] })
-  return { highWatermark, log: { tail: { startOffset: 0 }, logEndOffset: 6, read } } as never
+  return { highWatermark, log: { tail: { startOffset: 0 }, logEndOffset: 6, read }, whole: { read }, ...more } as never
 }
 
 /** Each call of `restart` starts a node that has this replica. */
@@ -38,12 +38,15 @@ function disk(failure?: Error) {
   return { written, errors, files, restart }
 }
 
-test('an export stays until the same batches are committed', async () => {
+test('an export stays until the same batches are committed, on this node or on the brokers', async () => {
   const { written, files, restart } = disk()
   await restart().save(replicaWith(4), 4)
-  for (const replica of [undefined, replicaWith(5)]) await restart(replica).discardRefetched()
+  const read = () => Promise.reject(new Error('dropped, or no broker responds'))
+  const unreadable = replicaWith(6, HIDDEN, { whole: { read } })
+  const untruncated = replicaWith(6, HIDDEN, { mayDropHidden: true })
+  for (const replica of [undefined, replicaWith(5), unreadable, untruncated]) await restart(replica).discardRefetched()
   deepEqual(written, HIDDEN)
-  await restart(replicaWith(6)).discardRefetched()
+  await restart(replicaWith(6, HIDDEN, { log: { read } })).discardRefetched()
   deepEqual([written, files.pending], [[], []])
 })
 

@@ -2,7 +2,7 @@
  * Only a leader has the records beyond a cut, and it must drop them once another replica leads. The source may be lost by
  * then, so the node exports them first, and keeps the file until its own log has the same batches again.
  */
-import { createHash } from 'node:crypto'
+import { createHash, type Hash } from 'node:crypto'
 import { Batcher } from '../core/batcher.ts'
 import { type Clock, repeat, type Timer } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
@@ -50,9 +50,9 @@ export class HiddenExports {
     this.#options = options
     this.#pending = new Set(files.pending)
     this.#list = new Batcher(calls => files.savePending([...this.#pending]).then(() => calls), { serial: true })
-    this.#timer = repeat(clock, CHECK_MS, () => {
-      this.discardRefetched().catch(error => logger.warn('could not delete an export', { error: messageOf(error) }))
-    })
+    this.#timer = repeat(clock, CHECK_MS, () =>
+      this.discardRefetched().catch(error => logger.warn('could not delete an export', { error: messageOf(error) })),
+    )
   }
 
   close(): void {
@@ -66,9 +66,10 @@ export class HiddenExports {
     if (endOffset <= baseOffset) return
     const tail = { topic, topicId, partition, baseOffset, endOffset, timeMs: clock.nowMs() }
     try {
-      await files.write(tail, rangeIn(log, tail))
+      const hash = createHash('sha256')
+      await files.write(tail, rangeIn(log, tail, hash))
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
-      this.#pending.add({ ...tail, digest: await digestOf(log, tail) })
+      this.#pending.add({ ...tail, digest: hash.digest('hex') })
       await this.#list.call()
     } catch (error) {
       logger.error('could not export the records beyond the cut', { partition: name, error: messageOf(error) })
@@ -81,9 +82,13 @@ export class HiddenExports {
     const { size } = this.#pending
     for (const tail of this.#pending) {
       const replica = replicaOf(tail.topicId, tail.partition)
-      const isCommitted = replica !== undefined && replica.highWatermark >= tail.endOffset
-      if (isCommitted || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
-      const committedDigest = isCommitted ? await digestOf(replica.log, tail).catch(() => undefined) : undefined
+      // Until its truncation, a log has the very batches that were exported.
+      const isCommitted = replica !== undefined && !replica.mayDropHidden && replica.highWatermark >= tail.endOffset
+      const isGone = replica !== undefined && replica.log.logStartOffset > tail.baseOffset
+      // The next check repeats a read that fails.
+      const committedDigest =
+        isCommitted && !isGone ? await digestOf(replica.whole, tail).catch(() => undefined) : undefined
+      if (committedDigest || isGone || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
       if (committedDigest !== tail.digest) continue
       await files.discard(tail, { exportDigest: tail.digest, committedDigest })
       logger.info('deleted an export whose records the mirror has again', { file: files.pathOf(tail) })
@@ -94,20 +99,27 @@ export class HiddenExports {
 
 type ExportedRange = Pick<HiddenExport, 'baseOffset' | 'endOffset'>
 
-async function* rangeIn(log: Replica['log'], { baseOffset, endOffset }: ExportedRange): AsyncGenerator<Buffer> {
+/** Adds each batch to the hash. */
+async function* rangeIn(
+  log: Replica['whole'],
+  { baseOffset, endOffset }: ExportedRange,
+  hash: Hash,
+): AsyncGenerator<Buffer> {
   for (let next = baseOffset; next < endOffset; ) {
     const read = await log.read({ offset: next, maxBytes: READ_BYTES, maxOffset: endOffset, minOneBatch: true })
     if (read.kind !== 'batches') throw new Error('the log no longer has them')
     const batches = read.records.subarray(0, completeBytes(read.records))
     next = endOffset
-    for (const { lastOffset } of batchesIn(batches)) next = lastOffset + 1
+    for (const { lastOffset, crc } of batchesIn(batches)) {
+      hash.update(`${lastOffset} ${crc} `)
+      next = lastOffset + 1
+    }
     yield batches
   }
 }
 
-async function digestOf(log: Replica['log'], range: ExportedRange): Promise<string> {
+async function digestOf(log: Replica['whole'], range: ExportedRange): Promise<string> {
   const hash = createHash('sha256')
-  for await (const batches of rangeIn(log, range))
-    for (const { lastOffset, crc } of batchesIn(batches)) hash.update(`${lastOffset} ${crc} `)
+  for await (const _ of rangeIn(log, range, hash));
   return hash.digest('hex')
 }

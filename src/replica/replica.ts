@@ -98,6 +98,11 @@ export abstract class Replica {
     return this.log.logEndOffset
   }
 
+  /** True if this is a former leader whose log has not agreed with the new leader's yet. */
+  get mayDropHidden(): boolean {
+    return false
+  }
+
   /** First offset that a read_committed consumer may not see yet. */
   get lastStableOffset(): number {
     return this.log.lastStableOffset(this.#highWatermark)

@@ -48,6 +48,10 @@ export class FollowedPartition extends Replica {
     return this.#hiddenExports !== undefined
   }
 
+  override get mayDropHidden(): boolean {
+    return this.isHeldBack
+  }
+
   /** -1 if the partition has no leader. */
   get leader(): number {
     return this.assignment.leader
