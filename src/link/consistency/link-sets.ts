@@ -138,10 +138,19 @@ export class LinkSets {
   /** Why the mirror's hidden records stay hidden. Unlike CUT_STALLED, it also applies to a set that is not CONSISTENT. */
   stallOf(record: MirrorRecord): string | undefined {
     const cut = cutOfMirror(this.#parts.desired, record)
-    if (cut?.phase !== 'cut') return undefined
-    const { reason, confirmedMs } = this.tracker(cut.set)
-    if (!cut.reason && this.#parts.clock.nowMs() - Math.max(cut.timeMs ?? 0, confirmedMs) < STALLED_MS) return undefined
-    return `the consistency set "${cut.set}" shows no new records, because ${cut.reason ?? reason}`
+    if (!cut || cut.phase === 'abandoned') return undefined
+    const { reason, confirmedMs, heldSinceMs } = this.tracker(cut.set)
+    const halted = mirrorsInCut(this.#parts.desired, cut).find(
+      ({ record }) => record.state === 'FAILED' || record.state === 'PAUSED',
+    )?.record
+    const isOld = this.#parts.clock.nowMs() - Math.max(cut.timeMs ?? heldSinceMs, confirmedMs) >= STALLED_MS
+    const cause = [
+      cut.phase === 'ended' && 'its failover has not finished. Repeat the failover',
+      cut.reason,
+      halted && `the mirror ${halted.mirrorTopic} is ${halted.state}. Resume it, or remove the set`,
+      isOld && reason,
+    ].find(Boolean)
+    return cause ? `the consistency set "${cut.set}" shows no new records, because ${cause}` : undefined
   }
 
   /** Why a failover would not set the offsets of one of the set's groups, according to the last sync. */

@@ -50,6 +50,8 @@ export class SetTracker {
   check: { readonly atMs: number; readonly damage?: string | undefined; readonly unknown?: string } | undefined
   /** The time of the last cut that was found, which is not stored if it equals the one before. */
   confirmedMs = 0
+  /** When this tracker began to hold the mirrors back, or 0. */
+  heldSinceMs = 0
   /** True if a recheck may find a cut. The caller clears it. */
   isPending = false
   readonly #parts: TrackerParts
@@ -153,6 +155,7 @@ export class SetTracker {
       this.reason = `the mirrors are ${durationText(ageMs)} behind the source. Let them catch up`
       return
     }
+    this.heldSinceMs = clock.nowMs()
     await this.#store(undefined, recordOf(members, 'holding'))
     this.#search = undefined
     this.isPending = true

@@ -51,6 +51,21 @@ test('a former leader that does not respond fails only one round', async () => {
   deepEqual((await readFrom(source, reader))?.limit, [10])
 })
 
+test('the problem that a listing has found stands until the next listing', async () => {
+  const reader = new SourceReader({ ...systemClock, monotonicMs: () => 0 })
+  const source = {
+    describeTopics: async () => [{ name: 'orders', topicId: 'a', partitions: [{}, {}] }],
+    topicEnds: async () => ({ ends: [{ offset: 10, leaderEpoch: 0 }] }),
+  }
+  const members = {
+    set: { topics: ['ord*'] },
+    mirrors: [{ sourceTopic: 'orders', sourceTopicId: 'a', startOffsets: [0] }],
+  }
+  const request = { source, members, signal: new AbortController().signal } as never
+  for (let round = 0; round < 2; round++)
+    await rejects(reader.read(request, [{ name: 'orders', partitions: [0] }]), /has 2 partitions, but its mirror has 1/)
+})
+
 test('each reading begins after the one before has ended, and Metadata follows the second', async () => {
   const events: string[] = []
   deepEqual(await read([4, 4, 4, 4], events), {

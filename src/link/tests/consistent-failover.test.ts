@@ -237,20 +237,21 @@ test('a reverse takes the topics of a set together, and other topics on their ow
   )
 })
 
-test('a reverse is refused while the cut is stalled', async t => {
-  const fixture = await mirroredPeers(['orders', 'invoices'])
-  t.after(() => fixture.stop())
-  const value = withSet(undefined, [])[SETS_KEY]
-  await fixture.west.engine.alterLinkConfigs('twin', [{ name: SETS_KEY, value, operation: 'SET' }], {
-    validateOnly: false,
+for (const pausedMs of [0, 35_000])
+  test(`a reverse is refused ${pausedMs} ms after the pause of another mirror of the set`, async t => {
+    const fixture = await mirroredPeers(['orders', 'invoices'])
+    t.after(() => fixture.stop())
+    const value = withSet(undefined, [])[SETS_KEY]
+    await fixture.west.engine.alterLinkConfigs('twin', [{ name: SETS_KEY, value, operation: 'SET' }], {
+      validateOnly: false,
+    })
+    await fixture.pass(5000)
+    await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
+    fixture.east.write('invoices', batchAt(3, 1))
+    await fixture.pass(pausedMs)
+    for (const validateOnly of [true, false]) {
+      const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly })
+      match(row?.errorMessage ?? '', /cannot be reversed: the consistency set "shop" shows no new records/)
+    }
+    ok(fixture.east.isWritable('orders'))
   })
-  await fixture.pass(5000)
-  await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
-  fixture.east.write('invoices', batchAt(3, 1))
-  await fixture.pass(35_000)
-  for (const validateOnly of [true, false]) {
-    const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly })
-    match(row?.errorMessage ?? '', /cannot be reversed: the consistency set "shop" shows no new records/)
-  }
-  ok(fixture.east.isWritable('orders'))
-})
