@@ -34,7 +34,8 @@ const { values } = parseArgs({
     producers: { type: 'string', default: '50' },
     offsets: { type: 'boolean', default: true },
     runs: { type: 'string', default: '4' },
-    seconds: { type: 'string', default: '12' },
+    // One full garbage collection takes as much CPU time as the set does in 10 seconds.
+    seconds: { type: 'string', default: '60' },
     'warm-up': { type: 'string', default: '90' },
     java: { type: 'boolean', default: false },
     profile: { type: 'boolean', default: false },
@@ -54,6 +55,7 @@ const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1', 'group.
 /** A leader notes batches for 10 seconds after the removal of a set, and V8 compiles code again after either change. */
 const SETTLE_MS = 15_000
 const POLL_MS = 125
+const POLLS = 160
 const WAIT = { timeoutMs: 180_000, intervalMs: 200 }
 
 const opened = new Opened()
@@ -170,7 +172,7 @@ async function cutAges(node: LockstepNode): Promise<number[]> {
     const set = await describeSet(node)
     return (set?.state === 'CONSISTENT' ? set.cut_age_ms : null) ?? Infinity
   }
-  return await Promise.all(Array.from({ length: (1000 * seconds) / POLL_MS }, sample))
+  return await Promise.all(Array.from({ length: POLLS }, sample))
 }
 
 function quantile(all: readonly number[], share: number): number {
