@@ -175,12 +175,17 @@ export class SourcePartitions {
     const found: PartitionEnd[] = []
     const readAt = async ([leader, led]: [number, SourcePartition[]]): Promise<void> => {
       if (leader < 0) throw this.#noLeader(topic, led[0]?.partition ?? -1)
-      const offsets = await client.listEnds(leader, { topic, partitions: led, includesUnreplicated }, signal)
-      led.forEach(({ partition, leaderEpoch }, index) => {
-        const offset = offsets[index] ?? -1
-        if (offset < 0) throw new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}`)
-        found[partition] = { offset, leaderEpoch }
-      })
+      const endOf = await client.listEnds(leader, { topic, partitions: led, includesUnreplicated }, signal)
+      let failure: unknown
+      for (const { partition, leaderEpoch } of led)
+        try {
+          const offset = endOf(partition)
+          if (offset >= 0) found[partition] = { offset, leaderEpoch }
+          else failure ??= new SourceError('retriable', `the ${remote} returned no offset for ${topic}-${partition}`)
+        } catch (error) {
+          failure ??= error
+        }
+      if (failure) throw failure
     }
     await this.#retrying({ topic, signal, known }, described => {
       if (described.topicId !== known.topicId)

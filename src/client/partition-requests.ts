@@ -119,8 +119,11 @@ export interface EndsLookup {
   readonly includesUnreplicated: boolean
 }
 
-/** The ends of a topic's partitions, in their order. One call for each partition would cost several times as much. */
-export const listEnds: SharedApi<EndsLookup, number[]> = {
+/**
+ * The result returns the end of a partition, or throws its error. One call for each partition would cost several times
+ * as much.
+ */
+export const listEnds: SharedApi<EndsLookup, (partition: number) => number> = {
   keyOf: ({ topic }) => topic,
   variantOf: ({ includesUnreplicated }) => String(includesUnreplicated),
   async send(connection, items) {
@@ -135,8 +138,7 @@ export const listEnds: SharedApi<EndsLookup, number[]> = {
     }))
     const { response } = await connection.send(ListOffsetsApi, { replicaId, isolationLevel: 0, topics, timeoutMs: 0 })
     const entryOf = entriesOf('ListOffsets', response.topics)
-    return ({ topic, partitions }) =>
-      partitions.map(({ partition }) => offsetFromWire(entryOf({ topic, partition }).offset))
+    return item => partition => offsetFromWire(entryOf({ topic: item.topic, partition }).offset)
   },
 }
 

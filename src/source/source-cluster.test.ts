@@ -231,7 +231,7 @@ test('the ends keep their order across leaders, and a further attempt requests o
     current.ends.map(({ offset }) => offset),
     [12, 11, 10],
   )
-  const partitions = topic.partitions.map(each => (each.leader === 2 ? { ...each, leader: -1 } : each))
+  const partitions = topic.partitions.map(each => (each.leader === 2 ? { ...each, leader: 1 } : each))
   kafka.requests.length = 0
   assert.deepEqual(
     await during(until, source.topicEnds('orders', { ...query, known: { ...topic, partitions } })),
