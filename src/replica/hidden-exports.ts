@@ -36,12 +36,14 @@ interface HiddenExportsOptions {
 
 const READ_BYTES = 1 << 20
 const CHECK_MS = 5000
+const RETRY_MS = 300_000
 /** An older export stays for good. */
 const PENDING_MS_MAX = 7 * 24 * 3_600_000
 
 export class HiddenExports {
   readonly #options: HiddenExportsOptions
   readonly #pending: Set<HiddenExport>
+  readonly #retryMs = new WeakMap<HiddenExport, number>()
   readonly #list: Batcher<void, void>
   readonly #timer: Timer
 
@@ -85,15 +87,28 @@ export class HiddenExports {
       // Until its truncation, a log has the very batches that were exported.
       const isCommitted = replica !== undefined && !replica.mayDropHidden && replica.highWatermark >= tail.endOffset
       const isGone = replica !== undefined && replica.log.logStartOffset > tail.baseOffset
-      // The next check repeats a read that fails.
-      const committedDigest =
-        isCommitted && !isGone ? await digestOf(replica.whole, tail).catch(() => undefined) : undefined
+      const committedDigest = isCommitted && !isGone ? await this.#digestIn(replica, tail) : undefined
       if (committedDigest || isGone || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
       if (committedDigest !== tail.digest) continue
       await files.discard(tail, { exportDigest: tail.digest, committedDigest })
       logger.info('deleted an export whose records the mirror has again', { file: files.pathOf(tail) })
     }
     if (this.#pending.size !== size) await this.#list.call()
+  }
+
+  /** Undefined if the range cannot be read now. */
+  async #digestIn(replica: Replica, tail: HiddenExport): Promise<string | undefined> {
+    const { files, clock, logger } = this.#options
+    if (clock.monotonicMs() < (this.#retryMs.get(tail) ?? 0)) return undefined
+    const hash = createHash('sha256')
+    try {
+      for await (const _ of rangeIn(replica.whole, tail, hash));
+      return hash.digest('hex')
+    } catch (error) {
+      this.#retryMs.set(tail, clock.monotonicMs() + RETRY_MS)
+      logger.warn('could not compare an export with the mirror', { file: files.pathOf(tail), error: messageOf(error) })
+      return undefined
+    }
   }
 }
 
@@ -116,10 +131,4 @@ async function* rangeIn(
     }
     yield batches
   }
-}
-
-async function digestOf(log: Replica['whole'], range: ExportedRange): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const _ of rangeIn(log, range, hash));
-  return hash.digest('hex')
 }
