@@ -50,6 +50,7 @@ test('batches keep their offsets, holes stay, the epoch is ours', async () => {
     leaderEpoch: EPOCH,
     isEmpty: false,
     cleanedOffset: 0,
+    visibleEnd: undefined,
   })
   deepStrictEqual(await offsets(0), [0, 7])
   strictEqual(readBatchHeader(await batches(0), 0).leaderEpoch, EPOCH)
@@ -111,6 +112,7 @@ test('consumers can pass a skipped range, because a marker ends it', async () =>
     leaderEpoch: EPOCH,
     isEmpty: false,
     cleanedOffset: 0,
+    visibleEnd: undefined,
   })
   await append(batchAt(50))
   deepStrictEqual(await offsets(0), [0, 49, 50])
@@ -159,6 +161,7 @@ test('the log start follows, never above the high watermark and never back', asy
     leaderEpoch: EPOCH,
     isEmpty: false,
     cleanedOffset: 0,
+    visibleEnd: undefined,
   })
   const records = Array.from({ length: 3 }, () => ({ timestamp: 1n, key: null, value: null }))
   await rejects(append(buildBatch({ records, baseOffset: 4 })), /a batch from 4 to 6 cannot follow offset 4/)
