@@ -139,7 +139,7 @@ export class LinkSets {
   stallOf(record: MirrorRecord): string | undefined {
     const cut = cutOfMirror(this.#parts.desired, record)
     if (!cut || cut.phase === 'abandoned') return undefined
-    const { reason, confirmedMs, heldSinceMs } = this.tracker(cut.set)
+    const { reason, check, confirmedMs, heldSinceMs } = this.tracker(cut.set)
     const halted = mirrorsInCut(this.#parts.desired, cut).find(
       ({ record }) => record.state === 'FAILED' || record.state === 'PAUSED',
     )?.record
@@ -148,6 +148,7 @@ export class LinkSets {
       cut.phase === 'ended' && 'its failover has not finished. Repeat the failover',
       cut.reason,
       halted && `the mirror ${halted.mirrorTopic} is ${halted.state}. Resume it, or remove the set`,
+      check?.unknown,
       isOld && reason,
     ].find(Boolean)
     return cause ? `the consistency set "${cut.set}" shows no new records, because ${cause}` : undefined

@@ -237,18 +237,25 @@ test('a reverse takes the topics of a set together, and other topics on their ow
   )
 })
 
-for (const pausedMs of [0, 35_000])
-  test(`a reverse is refused ${pausedMs} ms after the pause of another mirror of the set`, async t => {
+for (const [phase, cause] of [
+  ['cut', 'was just paused'],
+  ['cut', 'lags'],
+  ['holding', 'lags'],
+])
+  test(`a reverse is refused in the phase ${phase} if another mirror of the set ${cause}`, async t => {
     const fixture = await mirroredPeers(['orders', 'invoices'])
     t.after(() => fixture.stop())
     const value = withSet(undefined, [])[SETS_KEY]
     await fixture.west.engine.alterLinkConfigs('twin', [{ name: SETS_KEY, value, operation: 'SET' }], {
       validateOnly: false,
     })
-    await fixture.pass(5000)
-    await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
+    const phaseNow = () => storedCut(fixture.west.cluster)?.phase
+    for (let step = 0; step < 500 && phaseNow() !== phase; step++) await fixture.pass(10, 10)
+    if (cause === 'lags') fixture.east.asSource.stalled.add('invoices')
+    else await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
     fixture.east.write('invoices', batchAt(3, 1))
-    await fixture.pass(pausedMs)
+    if (cause === 'lags') await fixture.pass(35_000)
+    equal(phaseNow(), phase)
     for (const validateOnly of [true, false]) {
       const [row] = await runAction(fixture.west, 'reverse-and-start-mirror', { validateOnly })
       match(row?.errorMessage ?? '', /cannot be reversed: the consistency set "shop" shows no new records/)
