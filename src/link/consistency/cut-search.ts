@@ -119,6 +119,7 @@ export class CutSearch {
       const error = oldProducerError(refused, this.#nameOf(log))
       // After a restore, the backlog has the markers of the failover, which look like those of version 1.
       error.isOfBacklog = !isHeld && refused[1] < (this.#firstFloor?.[log] ?? Infinity)
+      if (error.isOfBacklog) error.message += '. If you have just restored the topic, wait 10 seconds instead'
       throw error
     }
     this.#outlines = outlines
