@@ -30,8 +30,11 @@ export interface LinkWithSets {
   mirror(mirrorTopic: string): MirrorTopic | undefined
 }
 
-/** Each round stores one cut. The mirrors often lack its last records at first, so rechecks follow. */
-const ROUND_MS = 750
+/**
+ * Each round stores one cut. The mirrors often lack its last records at first, so rechecks follow. In joined mode, a cut
+ * also ages while the brokers replicate its record.
+ */
+const ROUND_MS = { standalone: 750, joined: 500 }
 const PAUSE_MS = { recheck: 100, min: 20, off: 60_000 }
 const STALLED_MS = 30_000
 /** An older comparison of the logs with the cut counts as unknown. */
@@ -72,11 +75,12 @@ export class LinkSets {
   }
 
   async work(source: SourceCluster, signal: AbortSignal): Promise<TaskError[]> {
-    const { desired, clock } = this.#parts
+    const { desired, destination, clock } = this.#parts
     const { linkId, configs } = this.#link
     const sets = this.#sets
     const isRecheck = clock.monotonicMs() < this.#roundDueMs - PAUSE_MS.min
-    if (!isRecheck) this.#roundDueMs = clock.monotonicMs() + ROUND_MS
+    if (!isRecheck)
+      this.#roundDueMs = clock.monotonicMs() + (destination.replication ? ROUND_MS.joined : ROUND_MS.standalone)
     for (const name of this.#trackers.keys()) if (!sets.some(set => set.name === name)) this.#trackers.delete(name)
     for (const before of isRecheck ? [] : desired.cutsOf(linkId))
       if (this.#isObsolete(before)) await replaceCut(this.#parts, before, { before, next: undefined })
