@@ -28,6 +28,10 @@ const RESPONSE_LOST = 'The response to an earlier attempt was lost. Describe the
 
 const isUnfinished = (row: AlterRow): boolean => hasError(row, 'MIRROR_BUSY')
 
+/** The same for a result of `startMirrorAction`, in which that error has become a warning. */
+export const isStillRunning = (row: AlterRow): boolean =>
+  isUnfinished(row) || (row.warnings ?? []).some(text => RELEASED_MESSAGES.MIRROR_BUSY.test(text))
+
 /** An unreachable remote cluster is a refusal: the operator has to decide on a failover. */
 const isInterrupted = (row: AlterRow): boolean =>
   row.error_code === UNAVAILABLE && !isUnfinished(row) && !hasError(row, 'SOURCE_NOT_AVAILABLE')

@@ -170,6 +170,24 @@ test('an apply reports the outcome of a set once, and its dry run the preview', 
   deepStrictEqual([code, err.match(/would|ended at|exported 40/g)], [0, ['ended at', 'exported 40']], err)
 })
 
+test('a failover that has not finished does not tell the operator to start the clients', async () => {
+  const engine = engineWith(String, [])
+  const stopped = rowAtCut('orders', 'bank', 0)
+  const reason = 'the failover has not finished for events'
+  const errorMessage = 'The failover was accepted but has not finished.'
+  const busy = { errorCode: 50003, errorName: 'MIRROR_BUSY', errorMessage, consistency: undefined, partitions: [] }
+  engine.mirrors = ['orders', 'events'].map(name => fakeMirror(name, { status: 'STOPPED' }))
+  engine.rows = [
+    { ...stopped, consistency: { ...stopped.consistency, isConsistent: false, reason } },
+    { ...stopped, mirrorTopicName: 'events', ...busy },
+  ] as never
+  for (const args of [FAILOVER, [...FAILOVER, '--wait=5']]) {
+    const { out } = await lockstep(engine, args, undefined, 200)
+    match(out, /Failed over 1 of 2 topics.*"bank" is not ready.*Next .*The failover has not finished/s)
+    doesNotMatch(out, /start them/)
+  }
+})
+
 test('the summary has the cause of a stalled cut once for each set', async () => {
   const engine = engineWith(String, [])
   engine.rows = ['bank', 'bank', 'shop', 'shop'].map((set, index) => {

@@ -2,6 +2,7 @@
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
+import { UNFINISHED_SET } from '../../core/mirror-actions.ts'
 import type { WarningCode } from '../../core/warning-codes.ts'
 import type { ConsistencySetData } from './consistency.ts'
 import type { AlterRow } from './mirrors.ts'
@@ -9,6 +10,7 @@ import type { AlterRow } from './mirrors.ts'
 export interface SetOutcome {
   readonly set: string
   readonly isConsistent: boolean
+  readonly isUnfinished: boolean
   /** The first words of `full`. */
   readonly brief: string
   readonly full: string
@@ -38,9 +40,9 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
     const cutMs = Math.min(...topics.map(({ cut_time_ms: ms }) => ms ?? atMs))
     const records = topics.reduce((sum, topic) => sum + (topic.exported_records ?? 0), 0)
     const directories = topics.flatMap(topic => topic.export_directory ?? [])
-    const verdict = fallback
-      ? `${isDry ? 'would' : 'did'} not fail over exactly once`
-      : `${isDry ? 'would end' : 'ended'} at its consistent cut`
+    const isUnfinished = fallback?.reason?.startsWith(UNFINISHED_SET) ?? false
+    const failure = isUnfinished ? 'is not ready' : `${isDry ? 'would' : 'did'} not fail over exactly once`
+    const verdict = fallback ? failure : `${isDry ? 'would end' : 'ended'} at its consistent cut`
     const subject = `The set "${set}" ${verdict}`
     const sentences = [
       fallback
@@ -55,7 +57,13 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
       records > 0 &&
         `(write back only input topics${fallback ? ', and check first whether they have kept the records' : ''}).`,
     ]
-    return { set, isConsistent: !fallback, brief: `${subject}.`, full: sentences.filter(Boolean).join(' ') }
+    return {
+      set,
+      isConsistent: !fallback,
+      isUnfinished,
+      brief: `${subject}.`,
+      full: sentences.filter(Boolean).join(' '),
+    }
   })
   return outcomes.sort((a, b) => Number(a.isConsistent) - Number(b.isConsistent))
 }

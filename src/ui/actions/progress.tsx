@@ -37,6 +37,7 @@ export function Progress({ link, action, rows }: ProgressProps) {
   const there = names.filter(isThere).length
   const failed = names.filter(name => now.get(name)?.mirror_status === 'FAILED').length
   const isOver = there + failed === names.length
+  const isBusy = rows.some(row => row.error_name === 'MIRROR_BUSY')
   return (
     <div class="stack tight">
       <p role="status">
@@ -60,7 +61,7 @@ export function Progress({ link, action, rows }: ProgressProps) {
           </li>
         ))}
       </ul>
-      {there > 0 && findMirrorAction(action)?.movesClients ? <p>{RESTART_CLIENTS}</p> : null}
+      {there > 0 && isOver && !isBusy && findMirrorAction(action)?.movesClients ? <p>{RESTART_CLIENTS}</p> : null}
       <Findings rows={rows} />
     </div>
   )

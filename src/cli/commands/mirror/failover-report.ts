@@ -1,4 +1,5 @@
 /** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
+import { isStillRunning } from '../../../admin/start-mirror-action.ts'
 import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
 import { estimateText } from '../../../rest/schemas/failover-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
@@ -15,6 +16,11 @@ interface Options {
 }
 
 const MOVE_CLIENTS = 'Stop the clients, then change their address to this cluster, then start them.'
+const AWAIT_END = 'The failover has not finished. Move the clients only once its report has all their topics.'
+
+/** A client that joins a group of a set too early keeps the failover from setting its offsets. */
+const lastStep = (rows: readonly AlterRow[], sets: readonly SetOutcome[]): string =>
+  rows.some(isStillRunning) || sets.some(set => set.isUnfinished) ? AWAIT_END : MOVE_CLIENTS
 
 const detailsCommand = (link: string): string => `lockstep mirror failover-report --link ${link} --details`
 
@@ -27,16 +33,17 @@ export function printFailover(
   const sets = setOutcomes(rows, Date.now())
   if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, sets, isDry)
   const accepted = rows.filter(row => !isRefused(row))
+  const finished = accepted.filter(row => isDry || !isStillRunning(row))
   const isAtRisk = accepted.some(row => row.retention_bytes_at_risk)
   const steps = [
     accepted.length < rows.length && 'Fix the cause of each refusal, and repeat the command for those topics.',
     accepted.length > 0 && isDry && 'Stop the clients that still reach the source, and run this without --dry-run.',
     isAtRisk &&
       (isDry ? 'Add --keep-retention to keep the old data.' : 'To keep the old data, raise the retention now.'),
-    accepted.length > 0 && !isDry && MOVE_CLIENTS,
+    accepted.length > 0 && !isDry && lastStep(rows, sets),
   ]
   printFailoverSummary(context, rows, {
-    headline: `${isDry ? 'Would fail' : 'Failed'} over ${accepted.length} of ${counted(rows.length, 'topic')} of link "${link}".`,
+    headline: `${isDry ? 'Would fail' : 'Failed'} over ${finished.length} of ${counted(rows.length, 'topic')} of link "${link}".`,
     sets,
     next: steps.filter(Boolean).join(' '),
     details: isDry || accepted.length === 0 ? 'Add --details.' : detailsCommand(link),
@@ -66,7 +73,12 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
   const headline = `Failed over ${counted(rows.length, 'topic')} of link "${link}" by ${dateText(timeMs)} UTC.`
   const sets = setOutcomes(rows, timeMs)
   if (!details)
-    return printFailoverSummary(context, rows, { headline, sets, next: MOVE_CLIENTS, details: detailsCommand(link) })
+    return printFailoverSummary(context, rows, {
+      headline,
+      sets,
+      next: lastStep(rows, sets),
+      details: detailsCommand(link),
+    })
   printText(context.terminal, `${headline}\n`)
   printDetails({ ...context, hasScreenColumns: true }, rows, sets, false)
 }
