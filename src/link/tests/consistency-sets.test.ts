@@ -91,6 +91,8 @@ test('the mirrors show a transaction only when all of them have it, also after a
   await fixture.start()
   await fixture.pass(3)
   deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [10, 11]])
+  const [hidden] = fixture.engine.describeMirror('west', 'invoices').lags
+  deepEqual([hidden?.lag, hidden?.lagMs, hidden?.behindMs], [6, null, 3000])
   fixture.source.stalled.clear()
   await fixture.pass(5)
   deepEqual(fixture.ends('visibleEnd'), [15, 17])

@@ -11,7 +11,10 @@ export function LinkSets({ sets }: { readonly sets: readonly ConsistencySetData[
           <span>
             Consistency set <code>{set.name}</code>
           </span>
-          <Status value={set.state} />
+          <Status
+            value={set.state}
+            health={set.state === 'CONSISTENT' && set.reason !== null ? 'DEGRADED' : undefined}
+          />
           <span class="muted">{setDetails(set)}</span>
         </p>
       ))}

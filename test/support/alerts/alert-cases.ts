@@ -59,6 +59,21 @@ const mirrorCases: readonly AlertCase[] = [
     quiet: 23,
     fires: 'never',
   },
+  // A cut that stalls, one that is lost, and one that stalls and is then given up.
+  ...[
+    { age: '1x9 60+60x20', consistent: '1x30' },
+    { age: '1x9 stale', consistent: '1x9 0x20' },
+    { age: '1x9 60+60x2 stale', consistent: '1x12 0x20' },
+  ].map(({ age, consistent }) => ({
+    alert: 'LockstepConsistencySetAtRisk',
+    series: {
+      [`lockstep_consistency_set_cut_age_seconds{${node},link="west",set="bank"}`]: age,
+      [`lockstep_consistency_set_consistent{${node},link="west",set="bank"}`]: consistent,
+    },
+    quiet: 14,
+    fires: 16,
+    labels: `${ofLink},set="bank"`,
+  })),
   // A mirror that has never caught up exports the time since fetching began. The node restarts after ten minutes.
   ...['LockstepMirrorLagging', 'LockstepMirrorLagGrowing'].map(alert => ({
     alert,

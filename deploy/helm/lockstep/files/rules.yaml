@@ -34,6 +34,18 @@ groups:
           check: "Look at the warnings of `lockstep link describe LINK`."
           remedy: "Apply their remedies. Usually a Kafka broker is down or replicates too slowly."
           runbook: docs/generated/alerts.md#lockstepmirrordegraded
+      - alert: LockstepConsistencySetAtRisk
+        expr: |
+          max by (cluster, link, set) (lockstep_consistency_set_cut_age_seconds) > 30
+          or min by (cluster, link, set) (lockstep_consistency_set_consistent) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cut of set {{ $labels.set }} of link {{ $labels.link }} is stalled or absent"
+          description: "A stalled cut hides new records. Without a cut, the application does not fail over exactly once."
+          check: "Look at the reason of the set in `lockstep link describe LINK`."
+          remedy: "Apply its remedy. While records arrive, a stalled cut is given up after `mirror.consistency.hold.max.ms`."
+          runbook: docs/generated/alerts.md#lockstepconsistencysetatrisk
       - alert: LockstepMirrorLagging
         expr: |
           max by (cluster, link, topic) (lockstep_mirror_lag_seconds) > 300

@@ -307,7 +307,8 @@ export class PartitionMetrics {
     const lagMs = unconfirmedMs === null || hasHidden ? unconfirmedMs : boundedLagMs(estimateMs, unconfirmedMs)
     const stable = this.#lastStableOffset
     // Without a broker's position, the node may have been fetching for long before the brokers fell behind.
-    const boundMs = ownMs === null ? Math.round(atMs - (this.#startedAtMs ?? atMs)) : Math.max(ownMs, unreplicatedMs)
+    const boundMs =
+      ownMs === null || hasHidden ? Math.round(atMs - (this.#startedAtMs ?? atMs)) : Math.max(ownMs, unreplicatedMs)
     return {
       lag: end === undefined ? null : this.lag.lag(end),
       lagMs,
