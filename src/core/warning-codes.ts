@@ -35,6 +35,7 @@ export const warningCodes = {
   SPLIT_TRANSACTIONS: 'The failover may have kept only a part of some transactions.',
   CUT_NOT_USED: 'The failover of a consistency set falls back, so its application does not continue exactly once.',
   CUT_GIVEN_UP: 'The request ends the cut of a consistency set, so a failover falls back until it has a new one.',
+  CUT_PAUSED: 'The pause of a mirror stops the cut of its consistency set.',
   RECORDS_EXPORTED: 'The failover has exported and dropped the records beyond a consistent cut.',
   OPEN_TRANSACTIONS: 'The source has open transactions, or they could not be listed.',
   RETENTION_DELETES: 'Retention deletes records soon after the stop, or its effect is unknown.',

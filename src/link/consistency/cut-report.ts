@@ -1,8 +1,10 @@
 /** Reports how a failover has ended the topics of a consistency set, or how it would. */
+import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
+import { UNFINISHED_SET } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { coded, distinct, type Warning } from '../../core/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
@@ -14,6 +16,7 @@ import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason } from './cut-decision.ts'
+import { OFFSETS_TOPIC } from './offsets-reader.ts'
 import { isDecided, membersOf, setOfMirror } from './set-members.ts'
 
 type Parts = Pick<EngineParts, 'desired'>
@@ -51,7 +54,7 @@ export function finalConsistencyOf(parts: Parts, record: MirrorRecord): Failover
   const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
   const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record.mirrorTopic) : []
   if (!consistency || left.length === 0) return consistency
-  const reason = `the failover has not finished for ${listed(left)}. Repeat it before you start the application`
+  const reason = `${UNFINISHED_SET} ${listed(left)}. Repeat it before you start the application`
   return { ...consistency, isConsistent: false, reason }
 }
 
@@ -102,7 +105,11 @@ export async function previewSets(
     const reason = fallback ?? runtime(linkId)?.sets.groupProblem(set) ?? null
     const cutTimeMs = used ? cutTimeOf(parts, used) : null
     const unknown = { exportedRecords: null, exportDirectory: null }
-    return { consistency: { set: set.name, isConsistent: reason === null, reason, cutTimeMs, ...unknown }, cut: used }
+    return {
+      consistency: { set: set.name, isConsistent: reason === null, reason, cutTimeMs, ...unknown },
+      cut: used,
+      warnings: used && commitWarnings(parts, used),
+    }
   })
   return setsReport(parts, linkId, record => {
     const name = canBeCut(record) ? setOfMirror(desired, record)?.name : undefined
@@ -110,7 +117,28 @@ export async function previewSets(
   })
 }
 
+export const OFFSETS_REMEDY = `Restart this cluster's brokers of ${OFFSETS_TOPIC}, or lower that topic's min.insync.replicas`
+
+/** A failover at a cut must commit offsets. A broker's own file can set `min.insync.replicas`, usually to 2. */
+function commitWarnings({ desired, destination }: DecisionParts, { linkId, set, groups }: CutRecord): Warning[] {
+  const topic = destination.topic(OFFSETS_TOPIC)
+  if (!topic) return []
+  const prefix = groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
+  const minIsr = Math.max(2, Number(destination.topicConfig(topic.topicId, 'min.insync.replicas')?.value ?? 0))
+  const mayWait = groups.some(({ group }) => {
+    const partition = partitionForKey(prefix + group, topic.partitions)
+    const brokers = destination.replication?.replicasOf(topic.topicId, partition)?.brokers ?? []
+    return brokers.filter(({ isInSync, isActive }) => isInSync && isActive).length < Math.min(minIsr, brokers.length)
+  })
+  return coded(
+    'BROKER_UNAVAILABLE',
+    mayWait &&
+      `The failover of the set "${set}" may wait, because too few brokers can store its groups' offsets. ${OFFSETS_REMEDY}.`,
+  )
+}
+
 interface Found {
+  readonly warnings?: readonly Warning[] | undefined
   readonly consistency?: FailoverConsistency | undefined
   /** Only in a dry run, whose rows describe the whole logs. */
   readonly cut?: CutRecord | undefined
@@ -129,9 +157,13 @@ function setsReport(
   }
   const report = (row: AlterMirrorRow): AlterMirrorRow => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
-    const { consistency, cut } = record && row.errorCode === null ? find(record, row) : {}
+    const { consistency, cut, warnings = [] } = record && row.errorCode === null ? find(record, row) : {}
     if (!record || !consistency) return row
-    const reported = { ...row, consistency, warnings: distinct([...cutWarnings(consistency), ...(row.warnings ?? [])]) }
+    const reported = {
+      ...row,
+      consistency,
+      warnings: distinct([...cutWarnings(consistency), ...warnings, ...(row.warnings ?? [])]),
+    }
     if (!consistency.isConsistent && !cut) return reported
     const { splitTransactions: _, groupOffsets, ...whole } = reported
     const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
@@ -139,7 +171,9 @@ function setsReport(
     const groups = groupOffsets?.map(each => (setsGroup(record, each.group) ? { ...each, ...exact } : each))
     // The cut sets the offsets of the set's groups, so a failed final sync concerns only other groups.
     if (groupOffsets?.every(({ group }) => setsGroup(record, group)))
-      whole.warnings = whole.warnings.filter(({ code }) => code !== 'GROUPS_NOT_SYNCED')
+      whole.warnings = whole.warnings.filter(
+        ({ code }) => code !== 'GROUPS_NOT_SYNCED' && code !== 'GROUP_COMMITS_PENDING',
+      )
     return { ...whole, ...(groups && { groupOffsets: groups }), ...(cut && endsAtCut(row, cut, record)) }
   }
   return { setsGroup, report }

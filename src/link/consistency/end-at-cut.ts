@@ -18,6 +18,7 @@ import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../tasks/groups/plan-group.ts'
 import { type DecisionParts, decideCut, type LogAtCut, openAtCut } from './cut-decision.ts'
+import { OFFSETS_REMEDY } from './cut-report.ts'
 import type { LinkSets } from './link-sets.ts'
 import { damageOf } from './set-members.ts'
 
@@ -149,8 +150,9 @@ async function setGroup(
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
   const outcome = await admin().commitGroupOffsets(group, writes)
-  if (outcome.kind === 'failed') throw new Error(`the group ${JSON.stringify(group)} cannot be set: ${outcome.message}`)
-  return outcome.kind === 'committed' ? undefined : refusal
+  if (outcome.kind !== 'failed') return outcome.kind === 'committed' ? undefined : refusal
+  const remedy = outcome.message.includes('COORDINATOR_NOT_AVAILABLE') ? `. ${OFFSETS_REMEDY}` : ''
+  throw new Error(`the group ${JSON.stringify(group)} cannot be set: ${outcome.message}${remedy}`)
 }
 
 const byPlace = <T extends { readonly topic: string; readonly partition: number }>(

@@ -83,6 +83,44 @@ test('a dry run reports the ends of the cut, and changes nothing', async () => {
   await fixture.engine.stop()
 })
 
+test('a pending commit of a group of the set is no reason for a warning', async () => {
+  const fixture = await interrupted()
+  fixture.source.pendingCommits?.set('billing', ['orders/0'])
+  await fixture.pass(2)
+  const codes = async (useLatestOffsets: boolean) => {
+    const request = { selection: { names: ['orders', 'invoices'] }, validateOnly: true, useLatestOffsets }
+    const [rows] = await Promise.all([fixture.engine.alterMirrors('west', 'failover', request), fixture.pass(5)])
+    return codesOf(rowOf(rows, 'orders'))
+  }
+  ok((await codes(true)).includes('GROUP_COMMITS_PENDING'))
+  ok(!(await codes(false)).includes('GROUP_COMMITS_PENDING'))
+  await fixture.engine.stop()
+})
+
+test('a failover that cannot commit offsets is foreseen, names the remedy, and then ends at the cut', async () => {
+  const fixture = await interrupted({ 'consumer.offset.sync.ms': '600000' })
+  const { cluster } = fixture
+  const REMEDY = /brokers of __consumer_offsets, or lower that topic's min.insync.replicas/
+  const brokers = [1, 2].map(id => ({ id, isInSync: true, isActive: true }))
+  const replication = { replicasOf: () => ({ brokers, nodes: [] }), brokersEnd() {}, commitBlocker() {} }
+  const [open, commit] = [cluster.destination.bind(cluster), cluster.commit]
+  cluster.destination = process => ({ ...open(process), replication }) as never
+  cluster.commit = () => ({ kind: 'failed', message: 'COORDINATOR_NOT_AVAILABLE' }) as never
+  for (const { logs } of cluster.topics.values()) for (const log of logs) log.flushedOffset = log.logEndOffset
+  cluster.addTopic('__consumer_offsets', 1)
+  await fixture.start()
+  await fixture.pass(3)
+  const preview = async () => JSON.stringify(await fixture.failOver({ validateOnly: true }))
+  ok(!REMEDY.test(await preview()))
+  brokers[1] = { id: 2, isInSync: false, isActive: false }
+  match(await preview(), REMEDY)
+  match(rowOf(await fixture.failOver(), 'orders')?.errorMessage ?? '', REMEDY)
+  cluster.commit = commit
+  await fixture.pass(30)
+  assertAtCut(fixture)
+  await fixture.engine.stop()
+})
+
 test('a failover of a part of the set is refused, unless it gives up the cut', async () => {
   const fixture = await interrupted()
   for (const validateOnly of [true, false]) {
@@ -252,7 +290,10 @@ for (const [phase, cause] of [
     const phaseNow = () => storedCut(fixture.west.cluster)?.phase
     for (let step = 0; step < 500 && phaseNow() !== phase; step++) await fixture.pass(10, 10)
     if (cause === 'lags') fixture.east.asSource.stalled.add('invoices')
-    else await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
+    else {
+      const [paused] = await runAction(fixture.west, 'pause', { selection: { names: ['invoices'] } })
+      deepEqual(codesOf(paused), ['CUT_PAUSED'])
+    }
     fixture.east.write('invoices', batchAt(3, 1))
     if (cause === 'lags') await fixture.pass(35_000)
     equal(phaseNow(), phase)

@@ -2,7 +2,9 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import { coded } from '../../../core/warnings.ts'
+import { HOLD_KEY } from '../../config/consistency-configs.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
+import { cutOfMirror } from '../../state/cut-holds.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { pauseWarnings } from '../../views/tombstone-risk.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
@@ -33,8 +35,13 @@ export async function previewPause(context: Context, id: MirrorId): Promise<Acti
 }
 
 function pauseResult(context: Context, id: MirrorId): ActionResult {
+  const record = context.changes.current(id)
+  const cut = cutOfMirror(context.desired, record)
+  const stall =
+    cut &&
+    `The pause holds back all mirrors of the consistency set "${cut.set}". If it lasts for ${HOLD_KEY}, the set loses its cut.`
   return {
     ...mirrorPositions(context, id),
-    warnings: coded('TOMBSTONE_RISK', ...pauseWarnings(context, context.changes.current(id))),
+    warnings: [...coded('TOMBSTONE_RISK', ...pauseWarnings(context, record)), ...coded('CUT_PAUSED', stall)],
   }
 }
