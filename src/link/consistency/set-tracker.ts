@@ -31,6 +31,8 @@ export interface TrackedLink {
 
 /** A round waits this long for the source. It must also check the logs while the source is down. */
 const READING_WAIT_MS = 1000
+/** Readings that are only slow must not hide what the cut waits for. */
+const SILENCE_MS = 5000
 const ROUND_READS_MS_MAX = 120_000
 /** After a cause that can recur, the mirrors stay visible this long, so that the set does not flap. */
 const QUIET_MS = 60_000
@@ -131,7 +133,9 @@ export class SetTracker {
     search.add(all)
     const found = halted === undefined ? search.find(stored) : undefined
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
-    const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : search.waitingFor
+    const isSilent = this.#reading && clock.monotonicMs() - this.#readingSinceMs > SILENCE_MS + this.#reader.periodMs
+    const ofSearch = isSilent ? 'the source has not reported the end offsets of all partitions' : search.waitingFor
+    const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : ofSearch
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
     const mayFind = this.#reading
       ? clock.monotonicMs() - this.#readingSinceMs < 3 * READING_WAIT_MS
@@ -172,11 +176,8 @@ export class SetTracker {
     if (this.#reading || this.#readError instanceof SetUnfit || this.#readError instanceof SearchInterrupted) return
     this.#readingSinceMs = clock.monotonicMs()
     this.#reading = withDeadline(clock, ROUND_READS_MS_MAX, read, stop).then(() => ended(undefined), ended)
-    const waited = within(this.#reading, clock, READING_WAIT_MS).catch(() => {
-      this.#readError ??= new Error('the source has not reported the end offsets of all partitions')
-    })
     // The cut of an earlier round must not wait for these readings.
-    if (!search.isPending) await waited
+    if (!search.isPending) await within(this.#reading, clock, READING_WAIT_MS).catch(() => {})
   }
 
   /** The source's own transactions may be split from now on, so no later cut may replace the stored one. */

@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textsOf } from '../../core/warnings.ts'
 import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
+import { makeDistant } from '../fakes/distant-source.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { OFFSETS_TOPIC, offsetsPlace } from '../fakes/source-writer.ts'
@@ -412,4 +413,36 @@ test('the removal of a set shows its hidden records, and deletes its cut', async
   deepEqual([fixture.ends('visibleEnd'), storedCut(fixture.cluster)], [[10, 15], undefined])
   equal(fixture.engine.describeLink('west').consistencySets, undefined)
   await fixture.engine.stop()
+})
+
+for (const roundTripMs of [150, 400, 1500])
+  test(`a source with a round trip of ${roundTripMs} ms gets cuts, although its readings outlast their rounds`, async t => {
+    const [fixture, line] = [new SetFixture(), { roundTripMs: 0 }]
+    makeDistant(fixture.source, fixture.clock, line)
+    await SetFixture.start({ [SETS_KEY]: '' }, fixture)
+    t.after(() => fixture.engine.stop())
+    await alter(fixture, withSet(['ord*', 'invoices']))
+    line.roundTripMs = roundTripMs
+    await run(fixture, 90)
+    deepEqual([fixture.set.state, fixture.set.reason], ['CONSISTENT', null])
+  })
+
+test('slow readings do not hide what the first cut waits for', async t => {
+  const [fixture, line] = [new SetFixture(), { roundTripMs: 0 }]
+  makeDistant(fixture.source, fixture.clock, line)
+  await SetFixture.start({ [SETS_KEY]: '' }, fixture)
+  t.after(() => fixture.engine.stop())
+  fixture.source.stalled.add('orders')
+  await alter(fixture, withSet())
+  line.roundTripMs = 400
+  await run(fixture, 20)
+  for (let second = 0; second < 10; second++) {
+    await run(fixture, 1)
+    match(fixture.set.reason ?? '', /orders-0 is .* behind the source/)
+  }
+  line.roundTripMs = 20_000
+  await run(fixture, 15)
+  match(fixture.set.reason ?? '', /the source has not reported the end offsets/)
+  line.roundTripMs = 0
+  await fixture.pass(45)
 })
