@@ -8,6 +8,7 @@ import { ZERO_UUID } from '../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../core/warning-codes.ts'
 import { coded } from '../core/warnings.ts'
 import type { AlterMirrorRow } from '../link/api/engine-api.ts'
+import { linkError } from '../link/api/errors.ts'
 import { cutWarnings } from '../link/consistency/cut-report.ts'
 import { FakeEngine, fakeLink, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep } from './fakes/run-command.ts'
@@ -186,6 +187,19 @@ test('a failover that has not finished does not tell the operator to start the c
     match(out, /Failed over 1 of 2 topics.*"bank" is not ready.*Next .*The failover has not finished/s)
     doesNotMatch(out, /start them/)
   }
+})
+
+test('--wait repeats a failover that has found no coordinator, and says so', async () => {
+  const engine = engineWith(String, [])
+  engine.mirrors = [fakeMirror('orders', { status: 'STOPPED' })]
+  let requests = 0
+  engine.alterMirrors = async (_link, _action, { validateOnly }) => {
+    if (!validateOnly && requests++ === 0) throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'it has died' })
+    return [rowAtCut('orders', 'bank', 0)]
+  }
+  const { code, err } = await lockstep(engine, [...FAILOVER, '--wait=60'])
+  deepStrictEqual([code, requests], [0, 2])
+  match(err, /Retrying: .*orders: STOPPED/s)
 })
 
 test('the summary has the cause of a stalled cut once for each set', async () => {

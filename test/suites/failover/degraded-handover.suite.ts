@@ -158,7 +158,8 @@ test('--wait and verify ride out the death of the coordinator', { skip }, async 
     cli({ rest: { origin: urls } } as LockstepNode, 'mirror promote listed --force --wait=90'),
     verified,
   ])
-  match(waited, /Retrying: .*waited: STOPPED/s)
+  // The node holds the request until it has a new coordinator, so the command need not repeat it.
+  match(waited, /waited: STOPPED/)
   match(verification, /The verification starts again/)
   await Promise.all(['waited', 'listed'].map(writeOnce))
 })
