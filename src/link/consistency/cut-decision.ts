@@ -90,7 +90,7 @@ export async function fallbackReason(
   const { linkId, set, mirrors, problem } = members
   if (problem !== undefined) return problem
   const cut = desired.cut(linkId, set.name)
-  if (cut?.phase !== 'cut') return runtime(linkId)?.sets.tracker(set.name).reason ?? 'the link is not running'
+  if (cut?.phase !== 'cut') return runtime(linkId)?.sets.tracker(set.name).absence ?? 'the link is not running'
   if (!covers(cut, members)) return 'the members of the set have changed'
   const damages = await mapAll(mirrors, async record => {
     const logs = await openAtCut(parts, cut, record)

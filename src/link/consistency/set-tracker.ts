@@ -69,12 +69,21 @@ export class SetTracker {
   /** For how long records have kept arriving since the last cut. */
   #stall = { ms: 0, atMs: 0 }
   #advancedMs = 0
+  #releaseReason: string | undefined
   /** The highest log end offset that each partition has reported. */
   readonly #logEnds = new Map<Uuid, number[]>()
 
   constructor(parts: TrackerParts) {
     this.#parts = parts
     this.#reader = new SourceReader(parts.clock)
+  }
+
+  /** Why a failover finds no cut. By then, `reason` usually names only the outage of the source. */
+  get absence(): string {
+    const cause = this.#releaseReason ?? this.reason
+    return cause === this.reason
+      ? cause
+      : `it lost its last cut because ${cause}. It has no new one because ${this.reason}`
   }
 
   /** Rejects only if the link state cannot be written. */
@@ -237,6 +246,7 @@ export class SetTracker {
       !isRenewalDue && isDeepStrictEqual(before, { ...next, timeMs: before?.timeMs, offsetsEnds: before?.offsetsEnds })
     if (!isKnown && !(await replaceCut(this.#parts, next, { before, next }))) return
     if (before?.phase === 'holding') this.#parts.logger.info('a consistency set has a cut', { set: next.set })
+    if (next.phase === 'cut') this.#releaseReason = undefined
     this.confirmedMs = timeMs
     this.#advancedMs = this.#parts.clock.monotonicMs()
     this.#stall = { ms: 0, atMs: this.#advancedMs }
@@ -248,6 +258,7 @@ export class SetTracker {
     this.reason = reason
     this.#search = undefined
     if (!before || !(await replaceCut(this.#parts, before, { before, next: undefined }))) return
+    this.#releaseReason = reason
     this.#parts.logger.warn('a consistency set has lost its cut', { set: set.name, reason })
   }
 }

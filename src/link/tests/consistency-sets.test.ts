@@ -446,3 +446,14 @@ test('slow readings do not hide what the first cut waits for', async t => {
   line.roundTripMs = 0
   await fixture.pass(45)
 })
+
+test('a fallback names why the cut was lost, and not only the outage that followed', async t => {
+  const fixture = await SetFixture.start({ [HOLD_KEY]: '40000' })
+  t.after(() => fixture.engine.stop())
+  fixture.source.stalled.add('orders')
+  await run(fixture, 50)
+  fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+  await fixture.pass(70)
+  const [row] = await fixture.failOver()
+  match(row?.consistency?.reason ?? '', /lost its last cut because the cut did not advance.*no connection/)
+})
