@@ -260,6 +260,11 @@ export class SimulatedCluster extends FakeCluster {
         before === written.offset,
       () => `${what()} overwrites ${before}, which a client committed`,
     )
-    if (before !== written.offset) this.#byClients.delete(`${groupId} ${place}`)
+    // A stop lowers an adopted offset to the log end. Without a commit of the source, it is still the client's choice.
+    const isOnlyLowered =
+      written.offset < (before ?? 0) &&
+      bounds.some(log => log?.to === written.offset) &&
+      own.every(({ source }) => !source)
+    if (before !== written.offset && !isOnlyLowered) this.#byClients.delete(`${groupId} ${place}`)
   }
 }
