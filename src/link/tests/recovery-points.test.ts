@@ -53,6 +53,20 @@ test('a group returns to the commit whose output is mirrored, with or without th
   }
 })
 
+test('an adopted group returns to the recovery point, whoever has committed last', async () => {
+  for (const offset of [400, 350])
+    for (const restarts of [false, true]) {
+      const fixture = await lagging()
+      const commit = { topic: 'orders', partition: 0, offset, metadata: 'of billing' }
+      fixture.cluster.groups.get('billing')?.offsets.set('orders/0', commit)
+      fixture.loseSource()
+      await fixture.engine.adoptGroup('west', 'billing')
+      if (restarts) await fixture.start()
+      const row = await fixture.failOver()
+      deepEqual([fixture.offsetOf(), repeats(row)], [100, [['billing', 300]]])
+    }
+})
+
 test("a sync that commits during a dry run is not taken for a client's commit", async () => {
   const fixture = await RecoveryFixture.start()
   const open = fixture.cluster.destination.bind(fixture.cluster)

@@ -35,8 +35,11 @@ export async function adoptGroup(context: Context, linkName: string, group: stri
         reason: `it has no offsets in topics that are synced by link '${linkName}'`,
       })
     const adopted = new Map(context.desired.groupOffsets(linkId, group).map(offset => [placeText(offset), offset]))
-    for (const { topic, partition, offset } of present)
-      adopted.set(placeText({ topic, partition }), { topic, partition, offset, previousOffset: -1 })
+    for (const { topic, partition, offset } of present) {
+      const place = placeText({ topic, partition })
+      // The source's commits stay, because a failover needs them to return the group to the recovery point.
+      adopted.set(place, { ...adopted.get(place), topic, partition, offset, previousOffset: -1 })
+    }
     await context.linkChanges.append(linkId, [
       groupOffsetsStateRecord({ linkId, group, written: [...adopted.values()] }),
     ])
