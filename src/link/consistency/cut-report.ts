@@ -23,8 +23,8 @@ type Parts = Pick<EngineParts, 'desired'>
 
 /** What a request has found of the sets of its topics. */
 export interface SetsReport {
-  /** True if the failover sets this local group's offsets in the topic to a cut. */
-  setsGroup(record: MirrorRecord, group: string): boolean
+  /** The local groups whose offsets in this mirror topic come from a cut. Undefined unless the topic ends at one. */
+  groupsOfCut(topic: string): readonly string[] | undefined
   report(row: AlterMirrorRow): AlterMirrorRow
 }
 
@@ -123,7 +123,7 @@ export const OFFSETS_REMEDY = `Restart this cluster's brokers of ${OFFSETS_TOPIC
 function commitWarnings({ desired, destination }: DecisionParts, { linkId, set, groups }: CutRecord): Warning[] {
   const topic = destination.topic(OFFSETS_TOPIC)
   if (!topic) return []
-  const prefix = groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
+  const prefix = groupPrefixIn(desired, linkId)
   const minIsr = Math.max(2, Number(destination.topicConfig(topic.topicId, 'min.insync.replicas')?.value ?? 0))
   const mayWait = groups.some(({ group }) => {
     const partition = partitionForKey(prefix + group, topic.partitions)
@@ -137,6 +137,9 @@ function commitWarnings({ desired, destination }: DecisionParts, { linkId, set, 
   )
 }
 
+const groupPrefixIn = (desired: Parts['desired'], linkId: Uuid): string =>
+  groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
+
 interface Found {
   readonly warnings?: readonly Warning[] | undefined
   readonly consistency?: FailoverConsistency | undefined
@@ -149,11 +152,10 @@ function setsReport(
   linkId: Uuid,
   find: (record: MirrorRecord, row?: AlterMirrorRow) => Found,
 ): SetsReport {
-  const setsGroup = (record: MirrorRecord, group: string): boolean => {
-    const set = setOfMirror(desired, record)
-    if (!set) return false
-    const prefix = groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
-    return set.groups.some(name => prefix + name === group) && find(record).consistency?.isConsistent === true
+  const groupsOfCut = (topic: string): string[] | undefined => {
+    const record = desired.mirror(linkId, topic)
+    if (!record || !find(record).consistency?.isConsistent) return undefined
+    return setOfMirror(desired, record)?.groups.map(name => groupPrefixIn(desired, linkId) + name)
   }
   const report = (row: AlterMirrorRow): AlterMirrorRow => {
     const record = desired.mirror(linkId, row.mirrorTopicName)
@@ -168,15 +170,11 @@ function setsReport(
     const { splitTransactions: _, groupOffsets, ...whole } = reported
     const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
     const exact = { state: 'SYNCED', reason: null, ageMs, repeatedRecords: 0, estimatedRepeats: 0 } as const
-    const groups = groupOffsets?.map(each => (setsGroup(record, each.group) ? { ...each, ...exact } : each))
-    // The cut sets the offsets of the set's groups, so a failed final sync concerns only other groups.
-    if (groupOffsets?.every(({ group }) => setsGroup(record, group)))
-      whole.warnings = whole.warnings.filter(
-        ({ code }) => code !== 'GROUPS_NOT_SYNCED' && code !== 'GROUP_COMMITS_PENDING',
-      )
+    const ofCut = groupsOfCut(row.mirrorTopicName)
+    const groups = groupOffsets?.map(each => (ofCut?.includes(each.group) ? { ...each, ...exact } : each))
     return { ...whole, ...(groups && { groupOffsets: groups }), ...(cut && endsAtCut(row, cut, record)) }
   }
-  return { setsGroup, report }
+  return { groupsOfCut, report }
 }
 
 function endsAtCut(

@@ -1,11 +1,13 @@
 /** How a failover, a promote and the deletion of a link end the mirrors of a consistency set. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { textsOf } from '../../core/warnings.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
 import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
+import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
 import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
@@ -95,6 +97,36 @@ test('a pending commit of a group of the set is no reason for a warning', async 
   ok((await codes(true)).includes('GROUP_COMMITS_PENDING'))
   ok(!(await codes(false)).includes('GROUP_COMMITS_PENDING'))
   await fixture.engine.stop()
+})
+
+test('the warnings of the final offset sync name only the groups outside the set', async () => {
+  for (const validateOnly of [true, false]) {
+    const fixture = await interrupted()
+    commitAtSource(fixture, 'audit', { 'orders/0': 12 })
+    for (const group of ['billing', 'audit']) fixture.source.pendingCommits?.set(group, ['orders/0'])
+    await fixture.pass(2)
+    const request = { selection: { names: ['orders', 'invoices'] }, validateOnly }
+    const [rows] = await Promise.all([fixture.engine.alterMirrors('west', 'failover', request), fixture.pass(5)])
+    const text = textsOf(rowOf(rows, 'orders')?.warnings).join('\n')
+    match(text, /may repeat their last transaction.*: audit\.$/m)
+    doesNotMatch(text, /billing/)
+    await fixture.engine.stop()
+  }
+})
+
+test('a failed final offset sync is a warning only for the groups outside the set', async () => {
+  for (const validateOnly of [true, false])
+    for (const hasOtherGroup of [true, false]) {
+      const fixture = await interrupted()
+      if (hasOtherGroup) commitAtSource(fixture, 'audit', { 'orders/0': 12 })
+      await fixture.pass(2)
+      const found = (await fixture.failOver({ validateOnly })).flatMap(({ warnings }) => textsOf(warnings))
+      deepEqual(
+        found.flatMap(text => /final offset sync .*\)\. (.*) repeat/.exec(text)?.[1] ?? []),
+        hasOtherGroup ? ['Consumers outside a consistency set'] : [],
+      )
+      await fixture.engine.stop()
+    }
 })
 
 test('a failover that cannot commit offsets is foreseen, names the remedy, and then ends at the cut', async () => {

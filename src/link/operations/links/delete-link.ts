@@ -214,7 +214,7 @@ async function recoveryOf(
   const topics = running.map(({ mirrorTopic }) => mirrorTopic)
   const plan = await planRecovery(context, linkId, { topics, previews: isPreview ? new Map() : undefined })
   const sets = isPreview ? await previewSets(context, linkId, { topics }) : recordedSets(context, linkId)
-  const report = plan && (await reportRecovery(context, linkId, plan, sets.setsGroup))
+  const report = plan && (await reportRecovery(context, linkId, plan, sets.groupsOfCut))
   return {
     recovery: plan?.choice,
     warningsOf({ mirrorTopic: mirrorTopicName }, result) {

@@ -261,8 +261,8 @@ async function prepareFailover(
     ? await previewSets(context, link.linkId, { ...request, topics })
     : recordedSets(context, link.linkId)
   const reports = [
-    report,
-    plan && (await reportRecovery(context, link.linkId, plan, sets.setsGroup)),
+    (row: AlterMirrorRow) => report(row, sets.groupsOfCut(row.mirrorTopicName)),
+    plan && (await reportRecovery(context, link.linkId, plan, sets.groupsOfCut)),
     reportUnrewound(context, link, { ...request, topics }),
     request.validateOnly ? suggestProgressTopics(context, link.linkId, topics) : undefined,
     withSchemas,

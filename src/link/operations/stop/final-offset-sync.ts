@@ -29,7 +29,6 @@ import { rewindReason } from '../../tasks/groups/plan-group.ts'
 import { localMirrors, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
-import type { RowReport } from './mirror-positions.ts'
 import { isRewindable } from './plan-recovery.ts'
 
 type Context = Pick<
@@ -41,11 +40,13 @@ type Context = Pick<
 const SYNC_FACTOR = 3.75
 /** How much of that the wait for pending transactional commits may take. */
 const STABLE_FACTOR = 1.25
-const NAMED_GROUPS_MAX = 10
 
 interface FinalSync {
-  /** Adds the report on the groups to the row of one topic. */
-  readonly report: RowReport
+  /**
+   * Adds the report on the groups to the row of one topic. If the topic ends at a consistent cut, `ofCut` has the groups
+   * that take their offsets from that cut. The sync does not affect them, so no warning names them.
+   */
+  readonly report: (row: AlterMirrorRow, ofCut: readonly string[] | undefined) => AlterMirrorRow
   /** True if the source has responded with its last commits. */
   readonly isCurrent?: boolean
   /** Only in a dry run: the state records that the sync would write, by group. */
@@ -81,13 +82,15 @@ export async function syncOffsetsForFailover(
     return isMissed ? { ...view, state: 'STALE', reason: 'the final sync did not cover this offset' } : view
   })
   const byTopic = viewsByTopic(views, mirrors)
-  const report: RowReport = row => {
+  const report: FinalSync['report'] = (row, ofCut) => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = summarize(ofTopic, row)
-    const failure = problem !== undefined && `The final offset sync failed (${problem}). ${REPROCESSING}`
-    const warnings = coded('GROUPS_NOT_SYNCED', failure, ...unsyncedWarning(groups, problem))
-    return withUnstable(withGroups(row, groups, warnings), unstable)
+    const warnings =
+      problem === undefined
+        ? unsyncedWarning(outside(groups, ofCut))
+        : failureWarning(`The final offset sync failed (${problem}).`, groups, ofCut)
+    return withUnstable(withGroups(row, groups, warnings), outside(unstable, ofCut))
   }
   return { report, isCurrent: problem === undefined }
 }
@@ -110,7 +113,7 @@ export async function previewOffsetsForFailover(
     checkGroupOffsets(context, link.linkId),
   ])
   const byTopic = viewsByTopic(groupOffsetViews(context, link.name), scope.mirrors)
-  const report: RowReport = row => {
+  const report: FinalSync['report'] = (row, ofCut) => {
     const ofTopic = byTopic.get(row.mirrorTopicName)
     if (!ofTopic) return row
     const groups = new Map(summarize(ofTopic, row).map(summary => [summary.group, summary]))
@@ -129,21 +132,16 @@ export async function previewOffsetsForFailover(
     }
     if (problem === undefined) return withGroups(row, [...groups.values()], [])
     downgrade([...groups.keys()], { state: 'STALE', reason: 'the source cannot be read' })
-    return withGroups(
-      row,
-      [...groups.values()],
-      coded('GROUPS_NOT_SYNCED', `A final offset sync is not possible now (${problem}). ${REPROCESSING}`),
-    )
+    const stale = [...groups.values()]
+    return withGroups(row, stale, failureWarning(`A final offset sync is not possible now (${problem}).`, stale, ofCut))
   }
   const unstable = compared.flatMap(ofKind => ofKind.unstable ?? [])
   return {
-    report: row => withUnstable(report(row), unstable),
+    report: (row, ofCut) => withUnstable(report(row, ofCut), outside(unstable, ofCut)),
     isCurrent: problem === undefined,
     previews: new Map(compared.flatMap(({ records = [] }) => [...records])),
   }
 }
-
-const REPROCESSING = 'Consumers repeat what they have processed since the last sync, even with exactly-once semantics.'
 
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
 function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {
@@ -222,14 +220,28 @@ function summarize(views: readonly GroupOffsetView[], { partitions }: AlterMirro
   })
 }
 
-/** A failed sync has its own warning, which covers all groups. */
-function unsyncedWarning(groups: readonly GroupOffsetAge[], problem: string | undefined): string[] {
+const outside = <T extends { readonly group: string }>(all: readonly T[], ofCut: readonly string[] | undefined): T[] =>
+  all.filter(({ group }) => !ofCut?.includes(group))
+
+function failureWarning(
+  failure: string,
+  groups: readonly GroupOffsetAge[],
+  ofCut: readonly string[] | undefined,
+): Warning[] {
+  if (ofCut && outside(groups, ofCut).length === 0) return []
+  const consumers = ofCut ? 'Consumers outside a consistency set' : 'Consumers'
+  return coded(
+    'GROUPS_NOT_SYNCED',
+    `${failure} ${consumers} repeat what they have processed since the last sync, even with exactly-once semantics.`,
+  )
+}
+
+function unsyncedWarning(groups: readonly GroupOffsetAge[]): Warning[] {
   const names = groups.filter(({ state }) => state !== 'SYNCED').map(({ group, state }) => `${group} (${state})`)
-  if (names.length === 0 || problem !== undefined) return []
-  const more = names.length > NAMED_GROUPS_MAX ? ` and ${names.length - NAMED_GROUPS_MAX} more` : ''
-  return [
-    `These groups may not resume from the source's last commit: ${names.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}.`,
-  ]
+  return coded(
+    'GROUPS_NOT_SYNCED',
+    names.length > 0 && `These groups may not resume from the source's last commit: ${listed(names)}.`,
+  )
 }
 
 /** A group whose first commit is pending has no entry yet. */

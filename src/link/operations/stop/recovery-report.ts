@@ -40,7 +40,7 @@ export async function reportRecovery(
   context: Context,
   linkId: Uuid,
   plan: RecoveryPlan,
-  isSetByCut: (record: MirrorRecord, group: string) => boolean,
+  groupsOfCut: (topic: string) => readonly string[] | undefined,
 ): Promise<RowReport> {
   const { request, choice, heldBackBy, offsets, trailing } = plan
   const isUncovered = ({ latest }: SyncedOffset): boolean => latest.sinceMs >= (choice?.pointMs ?? 0)
@@ -64,7 +64,8 @@ export async function reportRecovery(
     const record = context.desired.mirror(linkId, row.mirrorTopicName)
     if (!record || row.errorCode !== null) return row
     const foreign = new Set(row.groupOffsets?.filter(({ state }) => FOREIGN_STATES.has(state)).map(each => each.group))
-    const all = byTopic.get(row.mirrorTopicName)?.filter(({ group }) => !isSetByCut(record, group)) ?? []
+    const ofCut = groupsOfCut(row.mirrorTopicName)
+    const all = byTopic.get(row.mirrorTopicName)?.filter(({ group }) => !ofCut?.includes(group)) ?? []
     const isConflict = ({ group, own }: SyncedOffset): boolean => conflicts.has(`${group} ${placeText(own)}`)
     const isLeft = (offset: SyncedOffset): boolean =>
       inUse.has(offset.group) || foreign.has(offset.group) || isConflict(offset)
