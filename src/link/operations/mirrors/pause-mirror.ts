@@ -3,6 +3,7 @@
 import { messageOf } from '../../../core/errors.ts'
 import { coded } from '../../../core/warnings.ts'
 import { HOLD_KEY } from '../../config/consistency-configs.ts'
+import { isDecided } from '../../consistency/set-members.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'
 import { cutOfMirror } from '../../state/cut-holds.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
@@ -39,6 +40,7 @@ function pauseResult(context: Context, id: MirrorId): ActionResult {
   const cut = cutOfMirror(context.desired, record)
   const stall =
     cut &&
+    !isDecided(cut) &&
     `The pause holds back all mirrors of the consistency set "${cut.set}". If it lasts for ${HOLD_KEY}, the set loses its cut.`
   return {
     ...mirrorPositions(context, id),
