@@ -36,7 +36,7 @@ interface Row {
 const rowsDefault = 1000
 
 const COLUMNS: readonly Column<Row>[] = [
-  { heading: 'File', key: 'file', value: row => row.path },
+  { heading: 'File', key: 'file', value: row => row.path, fit: 'section' },
   { heading: 'Offset', key: 'offset', value: row => row.offset },
   { heading: 'Time (UTC)', key: 'timestamp_ms', value: row => row.timestampMs, text: row => dateText(row.timestampMs) },
   { heading: 'Transaction', key: 'transaction', value: row => row.transaction },
