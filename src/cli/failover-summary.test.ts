@@ -118,7 +118,8 @@ test('each set has one outcome, in the prompt, the summary, the details and the 
     const text = [...asked, out, err].join(' ').replace(/\s+/g, ' ')
     deepStrictEqual(text.match(/set "\w+"|exported/g), ['set "shop"', 'set "bank"', 'exported'], text)
     match(text, /"shop" did not fail over exactly once: why\..* 30 records beyond the cut to these directories/)
-    match(text, /in \/exports\/: topic-0-2030-\S+ topic-1-\S+ topic-2-\S+ and 7 more \(write back only input topics\)/)
+    match(text, /in \/exports\/: topic-0-2030-\S+ topic-1-\S+ topic-2-.* \(write back only input topics\)/)
+    match(text, args.includes('--details') ? /topic-9-2030-\S+ \(write/ : /topic-2-\S+ and 7 more \(write/)
   }
 })
 
@@ -179,7 +180,7 @@ test('a failover that has not finished does not tell the operator to start the c
   const busy = { errorCode: 50003, errorName: 'MIRROR_BUSY', errorMessage, consistency: undefined, partitions: [] }
   engine.mirrors = ['orders', 'events'].map(name => fakeMirror(name, { status: 'STOPPED' }))
   engine.rows = [
-    { ...stopped, consistency: { ...stopped.consistency, isConsistent: false, reason } },
+    { ...stopped, consistency: { ...stopped.consistency, isConsistent: false, isUnfinished: true, reason } },
     { ...stopped, mirrorTopicName: 'events', ...busy },
   ] as never
   for (const args of [FAILOVER, [...FAILOVER, '--wait=5']]) {

@@ -146,6 +146,3 @@ export const CHOOSE_STANDBY =
 /** Qualifies the advice to copy stranded records, in health reasons, the CLI and the web UI. */
 export const RETRIED_RECORDS =
   'Forwarded records that were in flight at a failover are counted too, but their producers have retried them here'
-
-/** Begins the reason of a consistency set whose failover can still end at its cut. */
-export const UNFINISHED_SET = 'the failover has not finished for'

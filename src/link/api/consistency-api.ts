@@ -22,7 +22,9 @@ export interface FailoverConsistency {
   readonly set: string
   /** False if the failover has fallen back, so that transactions can be split and inputs processed twice. */
   readonly isConsistent: boolean
-  /** Why it has fallen back. */
+  /** True if the set is not consistent yet, because some of its topics are still mirrors. */
+  readonly isUnfinished?: boolean
+  /** Why it is not consistent. */
   readonly reason: string | null
   readonly cutTimeMs: number | null
   /** The records beyond the cut, which the failover has exported and dropped. Null in a dry run. */

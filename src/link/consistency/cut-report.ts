@@ -4,7 +4,6 @@ import { mapAll } from '../../core/bounded-work.ts'
 import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
-import { UNFINISHED_SET } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { coded, distinct, type Warning } from '../../core/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
@@ -54,8 +53,8 @@ export function finalConsistencyOf(parts: Parts, record: MirrorRecord): Failover
   const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
   const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record.mirrorTopic) : []
   if (!consistency || left.length === 0) return consistency
-  const reason = `${UNFINISHED_SET} ${listed(left)}. Repeat it before you start the application`
-  return { ...consistency, isConsistent: false, reason }
+  const reason = `the failover has not finished for ${listed(left)}. Repeat it before you start the application`
+  return { ...consistency, isConsistent: false, isUnfinished: true, reason }
 }
 
 export function cutWarnings(consistency: FailoverConsistency | undefined): Warning[] {

@@ -146,7 +146,10 @@ test('a failover that cannot commit offsets is foreseen, names the remedy, and t
   ok(!REMEDY.test(await preview()))
   brokers[1] = { id: 2, isInSync: false, isActive: false }
   match(await preview(), REMEDY)
-  match(rowOf(await fixture.failOver(), 'orders')?.errorMessage ?? '', REMEDY)
+  const rows = await fixture.failOver()
+  match(rowOf(rows, 'orders')?.errorMessage ?? '', REMEDY)
+  const { isConsistent, isUnfinished } = rowOf(rows, 'invoices')?.consistency ?? {}
+  deepEqual([isConsistent, isUnfinished], [false, true])
   cluster.commit = commit
   await fixture.pass(30)
   assertAtCut(fixture)

@@ -2,7 +2,6 @@
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
-import { UNFINISHED_SET } from '../../core/mirror-actions.ts'
 import type { WarningCode } from '../../core/warning-codes.ts'
 import type { ConsistencySetData } from './consistency.ts'
 import type { AlterRow } from './mirrors.ts'
@@ -32,7 +31,7 @@ export function setDetails(set: ConsistencySetData): string {
 export const endsAtCut = (row: AlterRow): boolean => row.consistency?.is_consistent === true
 
 /** One for each set, and first those that fall back. `atMs` is the time of the failover or of its dry run. */
-export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome[] {
+export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShown = EXPORTS_SHOWN): SetOutcome[] {
   const all = rows.flatMap(row => row.consistency ?? [])
   const outcomes = [...Map.groupBy(all, ({ set }) => set)].map(([set, topics]): SetOutcome => {
     const isDry = topics.every(({ exported_records: records }) => records === null)
@@ -40,7 +39,7 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
     const cutMs = Math.min(...topics.map(({ cut_time_ms: ms }) => ms ?? atMs))
     const records = topics.reduce((sum, topic) => sum + (topic.exported_records ?? 0), 0)
     const directories = topics.flatMap(topic => topic.export_directory ?? [])
-    const isUnfinished = fallback?.reason?.startsWith(UNFINISHED_SET) ?? false
+    const isUnfinished = fallback?.is_unfinished ?? false
     const failure = isUnfinished ? 'is not ready' : `${isDry ? 'would' : 'did'} not fail over exactly once`
     const verdict = fallback ? failure : `${isDry ? 'would end' : 'ended'} at its consistent cut`
     const subject = `The set "${set}" ${verdict}`
@@ -53,7 +52,7 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
           ? 'The failover would export and drop the records beyond the cut.'
           : 'Start its application with empty local state.'),
       records > 0 &&
-        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories)}`,
+        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories, exportsShown)}`,
       records > 0 &&
         `(write back only input topics${fallback ? ', and check first whether they have kept the records' : ''}).`,
     ]
@@ -69,11 +68,11 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number): SetOutcome
 }
 
 /** Never a pattern, which would also match the exports of other sets. */
-function exportsText(paths: readonly string[]): string {
+function exportsText(paths: readonly string[], shown: number): string {
   const parent = paths[0]?.replace(/[^/\\]+$/, '') ?? ''
-  if (paths.length < 2 || !paths.every(path => path.startsWith(parent))) return listed(paths, EXPORTS_SHOWN)
+  if (paths.length < 2 || !paths.every(path => path.startsWith(parent))) return listed(paths, shown)
   const names = paths.map(path => path.slice(parent.length))
-  return `these directories in ${parent}: ${listed(names, EXPORTS_SHOWN)}`
+  return `these directories in ${parent}: ${listed(names, shown)}`
 }
 
 /** The row without what `setOutcomes` reports. */

@@ -22,7 +22,9 @@ export const FailoverConsistencyData = Type.Object({
   set: Type.String(),
   /** False if the failover falls back, so that transactions can be split and inputs processed twice. */
   is_consistent: Type.Boolean(),
-  /** Why it falls back. */
+  /** True if the set is not consistent yet, because some of its topics are still mirrors. Absent otherwise. */
+  is_unfinished: Type.Optional(Type.Boolean()),
+  /** Why it is not consistent. */
   reason: nullable(Type.String()),
   cut_time_ms: nullable(Type.Integer()),
   /** The topic's records beyond the cut, which the failover has exported and dropped. Null in a dry run. */

@@ -37,7 +37,7 @@ export function Progress({ link, action, rows }: ProgressProps) {
   const there = names.filter(isThere).length
   const failed = names.filter(name => now.get(name)?.mirror_status === 'FAILED').length
   const isOver = there + failed === names.length
-  const isBusy = rows.some(row => row.error_name === 'MIRROR_BUSY')
+  const isBusy = rows.some(row => row.error_name === 'MIRROR_BUSY' || row.consistency?.is_unfinished)
   return (
     <div class="stack tight">
       <p role="status">

@@ -47,14 +47,17 @@ export const mirrorWithErrors: Shape = item('KafkaMirrorData', {
 })
 export const mirrorList = listOf('KafkaMirrorDataList', mirror)
 
-export const consistency = fields({
-  set: filled,
-  is_consistent: flag,
-  reason: orNull(filled),
-  cut_time_ms: orNull(whole),
-  exported_records: orNull(whole),
-  export_directory: orNull(filled),
-})
+export const consistency = fields(
+  {
+    set: filled,
+    is_consistent: flag,
+    reason: orNull(filled),
+    cut_time_ms: orNull(whole),
+    exported_records: orNull(whole),
+    export_directory: orNull(filled),
+  },
+  { is_unfinished: flag },
+)
 
 /** The answer of a verb; `kind` names what was done. */
 export const altered = (kind: string): Shape =>

@@ -245,6 +245,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'web-ui/ui-login',
   'web-ui/ui-mirrors',
   'web-ui/ui-pair',
+  'web-ui/ui-sets',
   'web-ui/ui',
 ]
 

@@ -30,8 +30,8 @@ export function printFailover(
   options: Options & { readonly isDry: boolean },
 ): void {
   const { link, details, isDry } = options
+  if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, Date.now(), isDry)
   const sets = setOutcomes(rows, Date.now())
-  if (!showsSummary(context, details) || rows.length === 0) return printDetails(context, rows, sets, isDry)
   const accepted = rows.filter(row => !isRefused(row))
   const finished = accepted.filter(row => isDry || !isStillRunning(row))
   const isAtRisk = accepted.some(row => row.retention_bytes_at_risk)
@@ -50,15 +50,10 @@ export function printFailover(
   })
 }
 
-function printDetails(
-  context: CommandContext,
-  rows: readonly AlterRow[],
-  sets: readonly SetOutcome[],
-  isDry: boolean,
-): void {
+function printDetails(context: CommandContext, rows: readonly AlterRow[], atMs: number, isDry: boolean): void {
   if (context.format !== 'human') return printAlterRows(context, rows, isDry)
   printAlterRows(context, rows.map(withoutSetWarnings), isDry)
-  for (const { full } of sets) {
+  for (const { full } of setOutcomes(rows, atMs, Infinity)) {
     context.terminal.out('\n')
     printText(context.terminal, full)
   }
@@ -80,5 +75,5 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
       details: detailsCommand(link),
     })
   printText(context.terminal, `${headline}\n`)
-  printDetails({ ...context, hasScreenColumns: true }, rows, sets, false)
+  printDetails({ ...context, hasScreenColumns: true }, rows, timeMs, false)
 }
