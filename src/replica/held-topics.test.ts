@@ -81,10 +81,10 @@ test('a hold that returns while its removal is being written is not durable befo
 })
 
 test('hidden records may take half of the disk limit, and any size without a limit', () => {
-  const isFull = (hiddenBytes: number, bytesMax?: number): boolean => {
+  const share = (hiddenBytes: number, bytesMax?: number): number => {
     const { held, partitions } = startNode([], bytesMax)
     for (const partition of partitions) partition.hiddenBytes = hiddenBytes
-    return held.isFull()
+    return held.shareWhenFull(new Set([ORDERS]))
   }
-  deepStrictEqual([isFull(100, 600), isFull(101, 600), isFull(2 ** 40)], [false, true, false])
+  deepStrictEqual([share(100, 600), share(101, 600), share(2 ** 40)], [0, 2 / 3, 0])
 })

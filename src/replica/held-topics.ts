@@ -8,6 +8,7 @@ import type { Uuid } from '../core/uuid.ts'
 import type { TopicHold, VisibleEnd } from '../core/visible-end.ts'
 import type { Hold } from './leading/hold-back.ts'
 import type { Partition } from './partition.ts'
+import { HIDDEN_SHARE_MAX } from './tail/local-limit.ts'
 
 export interface HeldTopicsFile {
   readonly topicIds: readonly string[]
@@ -23,8 +24,6 @@ interface HeldTopicsOptions {
 }
 
 const NOTHING: VisibleEnd = { end: 0, stableEnd: 0 }
-/** A node cannot drop hidden records, and the other mirrors need the rest of its limit. */
-const HIDDEN_SHARE_MAX = 0.5
 
 export class HeldTopics {
   readonly #options: HeldTopicsOptions
@@ -65,12 +64,15 @@ export class HeldTopics {
     return this.#saving === undefined && this.#stored.has(topicId)
   }
 
-  isFull(): boolean {
+  shareWhenFull(topicIds: ReadonlySet<Uuid>): number {
     const { bytesMax, partitions } = this.#options
-    if (bytesMax === undefined) return false
-    let bytes = 0
-    for (const partition of partitions()) bytes += partition.hiddenBytes
-    return bytes > HIDDEN_SHARE_MAX * bytesMax
+    if (bytesMax === undefined) return 0
+    let [all, own] = [0, 0]
+    for (const { topicId, hiddenBytes } of partitions()) {
+      all += hiddenBytes
+      if (topicIds.has(topicId)) own += hiddenBytes
+    }
+    return all > HIDDEN_SHARE_MAX * bytesMax ? own / all : 0
   }
 
   async close(): Promise<void> {

@@ -96,8 +96,8 @@ export interface PartitionOutline {
   readonly visibleEnd: number
   /** The node holds the partition back, also across a restart. */
   readonly isHeld: boolean
-  /** See `HoldBack.isFull`. */
-  readonly isFull: boolean
+  /** `HoldBack.shareWhenFull` of all requested topics. */
+  readonly shareWhenFull: number
   /** The log ends below the cut, and the source has compacted or deleted records since, or has another leader. */
   readonly cannotRefillCut: boolean
   /** Both as of the last fetch response. */

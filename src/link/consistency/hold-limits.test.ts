@@ -1,7 +1,7 @@
 /** When a consistency set gives up its cut, and when it must keep it. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { HOLD_KEY } from '../config/consistency-configs.ts'
+import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
 import { linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
 import { Outlines } from './outlines.ts'
@@ -104,6 +104,53 @@ describe('the hold of a consistency set', () => {
       await fixture.pass(1)
     }
     assert.equal(fixture.set.state, 'CONSISTENT')
+  })
+
+  it('outlasts the disk limit while the source is down, and when it returns', async () => {
+    for (const returns of [false, true]) {
+      const small = new SetFixture()
+      small.cluster.holds.bytesMax = 2
+      const fixture = await SetFixture.start({}, small)
+      fixture.source.stalled.add('orders')
+      fixture.work(1)
+      await fixture.pass(1)
+      fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+      await fixture.pass(120)
+      assert.deepEqual(
+        [fixture.ends('visibleEnd'), fixture.ends('logEndOffset')],
+        [
+          [10, 11],
+          [10, 13],
+        ],
+      )
+      if (returns) {
+        fixture.source.failure = undefined
+        await fixture.pass(3)
+        fixture.source.stalled.clear()
+        await fixture.pass(10)
+      }
+      const [row] = await fixture.failOver()
+      assert.deepEqual([row?.consistency?.isConsistent, fixture.offsetOf()], [true, returns ? 11 : 10])
+    }
+  })
+
+  it('ends at the disk limit only for the set that takes the room', async () => {
+    const small = new SetFixture()
+    small.cluster.holds.bytesMax = 2000
+    const sets = [
+      { name: 'shop', topics: ['orders', 'invoices'], groups: ['billing'] },
+      { name: 'bulk', topics: ['large', 'slow'], groups: [] },
+    ]
+    const fixture = await SetFixture.start({ [SETS_KEY]: JSON.stringify({ sets }) }, small)
+    for (const topic of ['large', 'slow']) await fixture.mirror(topic)
+    await fixture.pass(12)
+    const states = () => fixture.engine.describeLink('west').consistencySets?.map(({ state }) => state)
+    assert.deepEqual(states(), ['CONSISTENT', 'CONSISTENT'])
+    for (const topic of ['orders', 'slow']) fixture.source.stalled.add(topic)
+    for (const topic of ['large', 'slow']) fixture.writer.write({ topic, partition: 0 }, 500)
+    fixture.work(1)
+    await fixture.pass(50)
+    assert.deepEqual(states(), ['CONSISTENT', 'NO_CUT'])
   })
 
   it('ends at the disk limit only if the cut has stalled', async () => {

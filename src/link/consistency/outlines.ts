@@ -49,13 +49,16 @@ export class Outlines {
   /** Omits the partitions that this node does not lead, or whose log is not open. */
   async collect(requests: readonly OutlineRequest[]): Promise<PartitionOutline[]> {
     const { destination } = this.#parts
-    const isFull = destination.holdBack?.isFull() ?? false
+    const share = destination.holdBack?.shareWhenFull(new Set(requests.map(({ topicId }) => topicId))) ?? 0
     const led = requests.filter(({ topicId, partition }) => destination.leads(topicId, partition))
-    const outlines = await Promise.all(led.map(request => this.#collect(request, isFull).catch(() => undefined)))
+    const outlines = await Promise.all(led.map(request => this.#collect(request, share).catch(() => undefined)))
     return outlines.filter(outline => outline !== undefined)
   }
 
-  async #collect({ topicId, partition, from }: OutlineRequest, isFull: boolean): Promise<PartitionOutline | undefined> {
+  async #collect(
+    { topicId, partition, from }: OutlineRequest,
+    shareWhenFull: number,
+  ): Promise<PartitionOutline | undefined> {
     const { destination, clock } = this.#parts
     const metrics = this.#metricsOf(topicId, partition)
     if (!metrics) return undefined
@@ -81,7 +84,7 @@ export class Outlines {
       logEndOffset,
       visibleEnd: visibleEnd ?? logEndOffset,
       isHeld: visibleEnd !== undefined && destination.holdBack?.isDurable(topicId) === true,
-      isFull,
+      shareWhenFull,
       cannotRefillCut: metrics.cannotRefillCut,
       sourceLeaderEpoch: metrics.sourceLeaderEpoch ?? null,
       sourceLogStart: metrics.sourceLogStart,

@@ -40,8 +40,8 @@ const QUIET = 'The link then needs up to a minute for a new cut'
 const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
-/** Longer than a search takes to find its first cut, apart from the time of its readings. */
-const FULL_STALL_MS = 5000
+/** How long a cut may stall on a full node. A search finds its first cut within `min`, apart from its readings. */
+const FULL_STALL_MS = { min: 5000, max: 30_000 }
 /** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
 const RENEWAL_MS = 300_000
 
@@ -68,7 +68,8 @@ export class SetTracker {
     | undefined
   /** For how long records have kept arriving since the last cut. */
   #stall = { ms: 0, atMs: 0 }
-  #advancedMs = 0
+  /** When the cut last advanced, or had no chance to. */
+  #chance = { sinceMs: 0, hasSource: false }
   #releaseReason: string | undefined
   /** The highest log end offset that each partition has reported. */
   readonly #logEnds = new Map<Uuid, number[]>()
@@ -80,10 +81,10 @@ export class SetTracker {
 
   /** Why a failover finds no cut. By then, `reason` usually names only the outage of the source. */
   get absence(): string {
-    const cause = this.#releaseReason ?? this.reason
-    return cause === this.reason
-      ? cause
-      : `it lost its last cut because ${cause}. It has no new one because ${this.reason}`
+    const cause = this.#releaseReason
+    if (cause === this.reason) return cause
+    const lack = cause === undefined ? 'it has no stored cut' : `it lost its last cut because ${cause}`
+    return `${lack}. It has no new one because ${this.reason}`
   }
 
   /** Rejects only if the link state cannot be written. */
@@ -130,6 +131,7 @@ export class SetTracker {
     if (this.check?.damage !== undefined && outlines.some(outline => outline?.cannotRefillCut))
       return await this.#release(members, `${this.check.damage}. The source may no longer have the same records`)
     if (this.#reader.loss !== undefined) await this.#stopAtLoss(stored, this.#reader.loss)
+    if (stored) await this.#assertLeavesRoom(members, link, outlines, signal)
     if (stored) this.#assertMayHold(outlines, link.configs.must(HOLD_KEY))
     const error = this.#readError
     if (error instanceof SetUnfit || error instanceof SearchInterrupted) throw error
@@ -212,15 +214,35 @@ export class SetTracker {
     this.check = { atMs, damage, ...(unknown !== undefined && { unknown }) }
   }
 
-  /** Throws SetUnfit. A source that is down adds no records, so its last cut stays for as long as it takes. */
-  #assertMayHold(outlines: readonly (PartitionOutline | undefined)[], holdMsMax: number): void {
-    const atMs = this.#parts.clock.monotonicMs()
-    // The limit is the node's, and another set may have taken it.
-    const isStalled = atMs - this.#advancedMs >= FULL_STALL_MS + 2 * this.#reader.periodMs
-    if (isStalled && outlines.some(outline => outline?.isFull && outline.visibleEnd < outline.logEndOffset))
+  /**
+   * Rejects with SetUnfit, but only if the source responds. The loss of the source stalls the cut too, and the failover
+   * then needs it. A full node stalls all its sets, so the set with the most hidden records gives up first.
+   */
+  async #assertLeavesRoom(
+    { mirrors }: SetMembers,
+    { source, configs }: TrackedLink,
+    outlines: readonly (PartitionOutline | undefined)[],
+    stop: AbortSignal,
+  ): Promise<void> {
+    const { clock } = this.#parts
+    const share = outlines.reduce((max, outline) => Math.max(max, outline?.shareWhenFull ?? 0), 0)
+    if (share === 0) return
+    const stallMsMax = Math.min(FULL_STALL_MS.min / share, FULL_STALL_MS.max) + 2 * this.#reader.periodMs
+    if (clock.monotonicMs() - this.#chance.sinceMs < stallMsMax) return
+    const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
+    const probe = (signal: AbortSignal): Promise<boolean> => source.describeTopics(oneTopic, signal).then(() => true)
+    const hasSource =
+      !configs.must('cluster.link.paused') && (await withDeadline(clock, SILENCE_MS, probe, stop).catch(() => false))
+    if (hasSource && this.#chance.hasSource)
       throw new SetUnfit(
         `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}. ${QUIET}`,
       )
+    this.#chance = { sinceMs: clock.monotonicMs(), hasSource }
+  }
+
+  /** Throws SetUnfit. A source that is down adds no records, so its last cut stays for as long as it takes. */
+  #assertMayHold(outlines: readonly (PartitionOutline | undefined)[], holdMsMax: number): void {
+    const atMs = this.#parts.clock.monotonicMs()
     let hasGrown = false
     for (const { topicId, partition, logEndOffset } of outlines.filter(outline => outline !== undefined)) {
       const ends = this.#logEnds.get(topicId) ?? []
@@ -248,8 +270,9 @@ export class SetTracker {
     if (before?.phase === 'holding') this.#parts.logger.info('a consistency set has a cut', { set: next.set })
     if (next.phase === 'cut') this.#releaseReason = undefined
     this.confirmedMs = timeMs
-    this.#advancedMs = this.#parts.clock.monotonicMs()
-    this.#stall = { ms: 0, atMs: this.#advancedMs }
+    const atMs = this.#parts.clock.monotonicMs()
+    this.#chance = { sinceMs: atMs, hasSource: true }
+    this.#stall = { ms: 0, atMs }
   }
 
   /** Shows the hidden records. */

@@ -78,8 +78,8 @@ export interface HoldBack {
   set(holds: ReadonlyMap<Uuid, TopicHold>): void
   /** True if the topic stays held back across a restart of this node. */
   isDurable(topicId: Uuid): boolean
-  /** True if the hidden records leave the other mirrors too little of this node's disk limit. */
-  isFull(): boolean
+  /** These topics' share of the hidden records. It is 0 while those leave other mirrors enough of the disk limit. */
+  shareWhenFull(topicIds: ReadonlySet<Uuid>): number
 }
 
 /** The message of a condition of the whole cluster, if it holds now. */

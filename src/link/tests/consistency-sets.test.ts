@@ -454,6 +454,10 @@ test('a fallback names why the cut was lost, and not only the outage that follow
   await run(fixture, 50)
   fixture.source.failure = { failure: 'tcp', message: 'no connection' }
   await fixture.pass(70)
+  const [preview] = await fixture.failOver({ validateOnly: true })
+  match(preview?.consistency?.reason ?? '', /lost its last cut because the cut did not advance.*no connection/)
+  await fixture.start()
+  await fixture.pass(5)
   const [row] = await fixture.failOver()
-  match(row?.consistency?.reason ?? '', /lost its last cut because the cut did not advance.*no connection/)
+  match(row?.consistency?.reason ?? '', /^it has no stored cut\. It has no new one because .*no connection/)
 })

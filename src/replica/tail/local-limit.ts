@@ -24,6 +24,8 @@ export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'
  * `blocked`, and its follower at `reserved`. Below `idle`, it may append a batch of any size.
  */
 const SHARE = { idle: 0.1, low: 0.6, high: 0.75, blocked: 0.8, reserved: 0.9 }
+/** A node cannot drop hidden records, and the other mirrors need the rest of its limit. */
+export const HIDDEN_SHARE_MAX = 0.5
 /** A segment takes at most this share, so that dropping one leaves most of the tail. */
 export const SEGMENT_SHARE = 1 / 32
 /**
@@ -103,7 +105,8 @@ export class LocalLimit {
       await this.sweep()
       if (!isFull()) break
       const blocker = replica.commitBlocker ?? this.#dropBlocker(replica)
-      if (blocker !== undefined || clock.monotonicMs() >= untilMs) throw this.#refusal(blocker ?? this.#blockerOfAny())
+      if (blocker !== undefined || clock.monotonicMs() >= untilMs)
+        throw this.#refusal(blocker ?? this.#blockerOfAny() ?? this.#holdBlocker())
       await this.#poll()
     }
     return await this.counting(bytes, append)
@@ -226,6 +229,13 @@ export class LocalLimit {
       .values()
       .map(replica => this.#dropBlocker(replica))
       .find(Boolean)
+  }
+
+  #holdBlocker(): string | undefined {
+    const bytes = this.#limited().reduce((sum, { hiddenBytes = 0 }) => sum + hiddenBytes, 0)
+    return bytes > HIDDEN_SHARE_MAX * this.#options.bytesMax
+      ? 'a consistency set hides them. If its source is lost, fail the set over or raise the limit'
+      : undefined
   }
 
   #limited(): TailedReplica[] {

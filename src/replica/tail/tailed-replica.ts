@@ -19,6 +19,8 @@ export interface TailedReplica {
   readonly assignment: PartitionImage
   readonly settings: TopicSettings
   readonly highWatermark: number
+  /** The size of the records beyond a consistent cut. Only a leader has any. */
+  readonly hiddenBytes?: number
   readonly unavailable: Error | undefined
 }
 
