@@ -226,16 +226,19 @@ for (const [event, configs, named] of [
   })
 
 test('a group that began at the latest offset of a quiet partition does not return to its old records', async () => {
-  const fixture = await RecoveryFixture.start({}, ['quiet'])
-  fixture.write('quiet', 500, { timeMs: fixture.clock.nowMs() - 3 * 86_400_000 })
-  await fixture.pass(35)
-  commitAtSource(fixture, 'late', { 'quiet/0': 501 })
-  fixture.write('quiet', 1)
-  await lag(fixture)
-  const selection = { names: ['orders', 'invoices', 'quiet'] }
-  const rows = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
-  equal(fixture.offsetOf('late', 'quiet'), 500)
-  match(rows.map(warnings).join(), /skip the records that were older than .*: late\./)
+  for (const hasMembers of [false, true]) {
+    const fixture = await RecoveryFixture.start({}, ['quiet'])
+    fixture.write('quiet', 500, { timeMs: fixture.clock.nowMs() - 3 * 86_400_000 })
+    await fixture.pass(35)
+    commitAtSource(fixture, 'late', { 'quiet/0': 501 })
+    fixture.write('quiet', 1)
+    await lag(fixture)
+    Object.assign(fixture.cluster.groups.get('late') ?? {}, { hasMembers })
+    const selection = { names: ['orders', 'invoices', 'quiet'] }
+    const rows = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
+    equal(fixture.offsetOf('late', 'quiet'), hasMembers ? 501 : 500)
+    match(rows.map(warnings).join(), /skip the records that were older than .*: late\./)
+  }
 })
 
 for (const [state, waitS, resumed] of [

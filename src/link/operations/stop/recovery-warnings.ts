@@ -55,7 +55,7 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
     const unprotected = choice?.rewinds ? [] : since(pointMs)
     const uncovered = { ...topic, offsets: topic.offsets.filter(({ latest }) => latest.sinceMs >= pointMs) }
     const isRewound = choice?.rewinds && uncovered.offsets.length > 0
-    const ofUnplaced = choice?.rewinds && unplacedWarning([...uncovered.offsets, ...topic.foreign], pointMs)
+    const ofUnplaced = choice?.rewinds && unplacedWarning(since(pointMs), pointMs)
     const gaps = [ofUnplaced, ...(isRewound ? gapsOf(uncovered, pointMs) : []), ofNewer].filter(Boolean)
     const unrewound = coded(
       'GROUPS_NOT_REWOUND',
@@ -87,8 +87,8 @@ export function recoveryWarner(plan: RecoveryPlan): (topic: RecoveredTopic) => W
 const UNREPLICATED =
   'The source does not report unreplicated records, so output that was acknowledged with acks=1 may be missing.'
 
-function boundedWarning({ offsets }: RecoveredTopic, pointMs: number): string | undefined {
-  const groups = groupsOf(offsets.filter(({ own }) => isBounded(rewindTarget(own, pointMs))))
+function boundedWarning({ all }: RecoveredTopic, pointMs: number): string | undefined {
+  const groups = groupsOf(all.filter(({ own }) => isBounded(rewindTarget(own, pointMs))))
   if (groups === '') return undefined
   return (
     `These groups had no commit at the recovery point, and skip the records that were older than ${REWIND_KEY}: ` +
