@@ -53,6 +53,14 @@ test('an empty node starts at the high watermark, and knows the epochs and trans
   await mirror.cluster.close()
 })
 
+test('a node that is full of hidden records does not blame the brokers', async () => {
+  const mirror = await Mirror.start(1)
+  await mirror.append(1, dated)
+  mirror.leader.holdBack('present')
+  await rejects(mirror.append(100, dated), /node 1001 has reached .*: a consistency set hides them/)
+  await mirror.cluster.close()
+})
+
 test('a node drops nothing that fewer than min.insync.replicas brokers have, and stops at its limit', async () => {
   const mirror = await Mirror.start(1, { 'min.insync.replicas': '2' })
   await mirror.cluster.kill(2, 'process')
