@@ -190,6 +190,41 @@ test('a failover that has not finished does not tell the operator to start the c
   }
 })
 
+test('the summary shortens a long cause instead of leaving it out, and calls no accepted failover refused', async () => {
+  const engine = engineWith(String, [])
+  const cause = `the disk is full${', and so on'.repeat(200)}`
+  const row = rowAtCut('orders', 'bank', 0)
+  const busy = { errorCode: 50003, errorName: 'MIRROR_BUSY', errorMessage: cause, consistency: undefined }
+  for (const change of [busy, { consistency: { ...row.consistency, isConsistent: false, reason: cause } }]) {
+    engine.rows = [{ ...row, ...change }] as never
+    const { out } = await lockstep(engine, FAILOVER, undefined, 80)
+    match(out.replace(/\s+/g, ' '), /the disk is full.*The details have the rest/)
+    doesNotMatch(out, /refus/)
+    ok(out.split('\n').length <= 24, out)
+  }
+})
+
+test('a repeated failover points to the report of the first one', async () => {
+  const engine = engineWith(String, [])
+  const error = { errorCode: 400, errorName: 'MIRROR_ALREADY_STOPPED', errorMessage: 'It has stopped', partitions: [] }
+  engine.rows = [{ ...rowAtCut('orders', 'bank'), ...error, consistency: undefined }] as never
+  const { code, out } = await lockstep(engine, FAILOVER, undefined, 200)
+  deepStrictEqual(code, 1)
+  match(out, /Next +If an earlier failover .*\nDetails +lockstep mirror failover-report/)
+})
+
+test('the summary has what would block a set, and the topics whose groups are unknown', async () => {
+  const engine = engineWith(String, [])
+  const warnings = [
+    ...coded('BROKER_UNAVAILABLE', 'A broker is down.'),
+    ...coded('CUT_BLOCKED', 'Restart the brokers.'),
+    ...coded('REPORT_INCOMPLETE', 'Only the stop points are stored.'),
+  ]
+  engine.rows = [{ ...rowAtCut('orders', 'bank'), warnings }]
+  const { out } = await lockstep(engine, FAILOVER, undefined, 200)
+  match(out, /Unknown for other groups of orders\.\nCheck +- orders: Restart the brokers/)
+})
+
 test('--wait repeats a failover that has found no coordinator, and says so', async () => {
   const engine = engineWith(String, [])
   engine.mirrors = [fakeMirror('orders', { status: 'STOPPED' })]

@@ -23,7 +23,7 @@ export const warningCodes = {
   LAG_OUTDATED: 'The last known lag omits records that the source has received since.',
   END_UNKNOWN: 'The end offsets or the markers of the handover could not be read.',
   PARTITIONS_OMITTED: 'The source topic has partitions that the mirror lacks.',
-  TOPICS_LEFT_BEHIND: 'Selected source topics have no mirror, or the source topics could not be listed.',
+  TOPICS_LEFT_BEHIND: 'Some source topics have no mirror, or the source topics could not be listed.',
   SOURCE_WRITES: 'The source topic has received writes recently, or could not be checked for them.',
   COPY_UNCHECKED: 'A part of the mirror has not been compared with its source.',
   COPY_DAMAGED: 'The mirror is not an exact copy.',
@@ -34,6 +34,8 @@ export const warningCodes = {
     'A partition ends with a marker, so a reader that waits for a record at its last offset does not finish.',
   SPLIT_TRANSACTIONS: 'The failover may have kept only a part of some transactions.',
   CUT_NOT_USED: 'The failover of a consistency set falls back, so its application does not continue exactly once.',
+  CUT_UNFINISHED: 'The failover of a consistency set has not finished, so its application must not start yet.',
+  CUT_BLOCKED: 'The failover of a consistency set may wait for the brokers of __consumer_offsets.',
   CUT_GIVEN_UP: 'The request ends the cut of a consistency set, so a failover falls back until it has a new one.',
   CUT_PAUSED: 'The pause of a mirror stops the cut of its consistency set.',
   RECORDS_EXPORTED: 'The failover has exported and dropped the records beyond a consistent cut.',
@@ -80,3 +82,10 @@ export const warningCodes = {
 } as const satisfies Record<string, string>
 
 export type WarningCode = keyof typeof warningCodes
+
+/** These say the same as the `consistency` of a failover's row. */
+export const SET_OUTCOME_CODES: readonly string[] = [
+  'CUT_NOT_USED',
+  'CUT_UNFINISHED',
+  'RECORDS_EXPORTED',
+] satisfies WarningCode[]

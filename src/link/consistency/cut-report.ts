@@ -5,6 +5,7 @@ import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { SET_OUTCOME_CODES } from '../../core/warning-codes.ts'
 import { coded, distinct, type Warning } from '../../core/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
@@ -48,30 +49,50 @@ export function consistencyOf({ desired }: Parts, record: MirrorRecord): Failove
 }
 
 /** The same for a result. It is not consistent while other topics of the cut are still mirrors. */
-export function finalConsistencyOf(parts: Parts, record: MirrorRecord): FailoverConsistency | undefined {
+function finalConsistencyOf(parts: Parts, record: MirrorRecord): FailoverConsistency | undefined {
   const consistency = consistencyOf(parts, record)
   const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
-  const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record.mirrorTopic) : []
+  const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record) : []
   if (!consistency || left.length === 0) return consistency
-  const reason = `the failover has not finished for ${listed(left)}. Repeat it before you start the application`
+  const remedy = left.every(({ stopping }) => stopping)
+    ? 'It continues by itself, and lockstep mirror describe shows what it waits for'
+    : 'Repeat it before you start the application'
+  const reason = `the failover has not finished for ${listed(left.map(({ mirrorTopic }) => mirrorTopic))}. ${remedy}`
   return { ...consistency, isConsistent: false, isUnfinished: true, reason }
 }
 
 export function cutWarnings(consistency: FailoverConsistency | undefined): Warning[] {
   if (!consistency) return []
-  const { set, reason, exportedRecords, exportDirectory } = consistency
+  const { set, reason, isUnfinished, exportedRecords, exportDirectory } = consistency
+  const fallsBack = reason !== null && !isUnfinished
   return [
-    ...coded(
-      'CUT_NOT_USED',
-      reason !== null && `The consistency set "${set}" does not fail over exactly once: ${reason}.`,
-    ),
+    ...coded('CUT_UNFINISHED', isUnfinished && `The consistency set "${set}" is not ready: ${reason}.`),
+    ...coded('CUT_NOT_USED', fallsBack && `The consistency set "${set}" does not fail over exactly once: ${reason}.`),
     ...coded(
       'RECORDS_EXPORTED',
       exportDirectory !== null &&
         `The link coordinator has exported ${counted(exportedRecords ?? 0, 'record')} beyond the cut to ${exportDirectory}.` +
-          (reason === null ? '' : ' Check whether the topic has kept them before you write them back.'),
+          (fallsBack ? ' Check whether the topic has kept them before you write them back.' : ''),
     ),
   ]
+}
+
+/** Updates a stored row, because the failover of a set can end after its response. */
+export function withFinalConsistency(parts: Parts, record: MirrorRecord, row: AlterMirrorRow): AlterMirrorRow {
+  const consistency = finalConsistencyOf(parts, record)
+  if (!consistency) return row
+  const { warnings = [], groupOffsets } = row
+  const fellBackLater =
+    !consistency.isConsistent && !consistency.isUnfinished && warnings.some(({ code }) => code === 'CUT_UNFINISHED')
+  const unknown =
+    fellBackLater && groupOffsets?.map(each => ({ ...each, repeatedRecords: null, estimatedRepeats: null }))
+  const others = warnings.filter(({ code }) => !SET_OUTCOME_CODES.includes(code))
+  return {
+    ...row,
+    ...(unknown && { groupOffsets: unknown }),
+    consistency,
+    warnings: [...cutWarnings(consistency), ...others],
+  }
 }
 
 /** For a failover that runs. The report is complete once all its topics have stopped. */
@@ -130,7 +151,7 @@ function commitWarnings({ desired, destination }: DecisionParts, { linkId, set, 
     return brokers.filter(({ isInSync, isActive }) => isInSync && isActive).length < Math.min(minIsr, brokers.length)
   })
   return coded(
-    'BROKER_UNAVAILABLE',
+    'CUT_BLOCKED',
     mayWait &&
       `The failover of the set "${set}" may wait, because too few brokers can store its groups' offsets. ${OFFSETS_REMEDY}.`,
   )
@@ -165,7 +186,7 @@ function setsReport(
       consistency,
       warnings: distinct([...cutWarnings(consistency), ...warnings, ...(row.warnings ?? [])]),
     }
-    if (!consistency.isConsistent && !cut) return reported
+    if (!consistency.isConsistent && !consistency.isUnfinished && !cut) return reported
     const { splitTransactions: _, groupOffsets, ...whole } = reported
     const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
     const exact = { state: 'SYNCED', reason: null, ageMs, repeatedRecords: 0, estimatedRepeats: 0 } as const

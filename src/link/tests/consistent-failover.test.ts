@@ -150,6 +150,10 @@ test('a failover that cannot commit offsets is foreseen, names the remedy, and t
   match(rowOf(rows, 'orders')?.errorMessage ?? '', REMEDY)
   const { isConsistent, isUnfinished } = rowOf(rows, 'invoices')?.consistency ?? {}
   deepEqual([isConsistent, isUnfinished], [false, true])
+  deepEqual(
+    codesOf(rowOf(rows, 'invoices')).filter(code => code.startsWith('CUT_')),
+    ['CUT_UNFINISHED'],
+  )
   cluster.commit = commit
   await fixture.pass(30)
   assertAtCut(fixture)
@@ -182,6 +186,26 @@ test('a failover that cannot export waits, and names the way out', async () => {
   equal(fixture.ends('visibleEnd')[0], 19)
   deepEqual(verdicts(fixture.engine.describeFailover('west').rows), [false, false])
   await fixture.engine.stop()
+})
+
+test('the stored groups of an unfinished failover repeat nothing, unless the set falls back later', async () => {
+  for (const fallsBack of [false, true]) {
+    const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000' })
+    fixture.source.stalled.add('orders')
+    fixture.work(4)
+    await fixture.pass(3)
+    fixture.process.failNext('export', new Error('no space left on device'))
+    match(rowOf(await fixture.failOver(), 'orders')?.consistency?.reason ?? '', /invoices\. It continues by itself/)
+    if (fallsBack) await fixture.failOver({ useLatestOffsets: true }, ['invoices'])
+    fixture.process.failNext('export', undefined)
+    await fixture.pass(30)
+    const row = rowOf(fixture.engine.describeFailover('west').rows, 'orders')
+    deepEqual(
+      [row?.groupOffsets?.[0]?.repeatedRecords, codesOf(row).filter(code => code.startsWith('CUT_'))],
+      fallsBack ? [null, ['CUT_NOT_USED']] : [0, []],
+    )
+    await fixture.engine.stop()
+  }
 })
 
 test('a failover and its dry run are refused if the export directory is not writable', async () => {

@@ -3,7 +3,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
 import { coded } from '../../core/warnings.ts'
 import type { AlterMirrorRow, FailoverView, GroupSyncState, MirrorLagView } from '../api/engine-api.ts'
-import { cutWarnings, finalConsistencyOf } from '../consistency/cut-report.ts'
+import { withFinalConsistency } from '../consistency/cut-report.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { wasFailedOver } from '../tasks/recovery/recovery-points.ts'
@@ -24,14 +24,7 @@ export function failoverView(
     .sort((a, b) => (a.mirrorTopic < b.mirrorTopic ? -1 : 1))
   return {
     timeMs: mirrors.length === 0 ? null : mirrors.reduce((max, { stateTimeMs }) => Math.max(max, stateTimeMs), 0),
-    rows: mirrors.map(record => {
-      const consistency = finalConsistencyOf(parts, record)
-      const row = { ...rowOf(record), lags: lagsOf(record) }
-      if (!consistency) return row
-      // The failover of a set can end after the response whose warnings are stored.
-      const others = row.warnings?.filter(({ code }) => code !== 'CUT_NOT_USED' && code !== 'RECORDS_EXPORTED') ?? []
-      return { ...row, consistency, warnings: [...cutWarnings(consistency), ...others] }
-    }),
+    rows: mirrors.map(record => withFinalConsistency(parts, record, { ...rowOf(record), lags: lagsOf(record) })),
   }
 }
 

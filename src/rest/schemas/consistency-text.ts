@@ -2,7 +2,7 @@
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
-import type { WarningCode } from '../../core/warning-codes.ts'
+import { SET_OUTCOME_CODES } from '../../core/warning-codes.ts'
 import type { ConsistencySetData } from './consistency.ts'
 import type { AlterRow } from './mirrors.ts'
 
@@ -15,8 +15,6 @@ export interface SetOutcome {
   readonly full: string
 }
 
-/** The outcome of the set says the same, and says it once for all its topics. */
-const OF_SETS: readonly string[] = ['CUT_NOT_USED', 'RECORDS_EXPORTED'] satisfies WarningCode[]
 const EXPORTS_SHOWN = 3
 
 export const cutText = ({ cut_age_ms: ageMs }: ConsistencySetData): string =>
@@ -54,7 +52,7 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShow
       records > 0 &&
         `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories, exportsShown)}`,
       records > 0 &&
-        `(write back only input topics${fallback ? ', and check first whether they have kept the records' : ''}).`,
+        `(write back only input topics${fallback && !isUnfinished ? ', and check first whether they have kept the records' : ''}).`,
     ]
     return {
       set,
@@ -78,7 +76,7 @@ function exportsText(paths: readonly string[], shown: number): string {
 /** The row without what `setOutcomes` reports. */
 export function withoutSetWarnings(row: AlterRow): AlterRow {
   if (!row.consistency) return row
-  const isKept = (_: string, index: number): boolean => !OF_SETS.includes(row.warning_codes?.[index] ?? '')
+  const isKept = (_: string, index: number): boolean => !SET_OUTCOME_CODES.includes(row.warning_codes?.[index] ?? '')
   return {
     ...row,
     warnings: row.warnings.filter(isKept),

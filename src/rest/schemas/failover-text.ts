@@ -28,8 +28,10 @@ const NAME_LENGTH_MAX = 30
 /** These can mean that records or output are missing, or that producers cannot start. */
 const FIRST: readonly string[] = [
   'REFUSED',
+  'UNFINISHED',
   'WRITES_REFUSED',
   'RECORDS_LOST',
+  'CUT_BLOCKED',
   'GROUPS_NEED_RESET',
   'GROUPS_NOT_REWOUND',
   'STATE_NOT_REWOUND',
@@ -40,7 +42,7 @@ const FIRST: readonly string[] = [
   'COPY_DAMAGED',
   'LOCKOUT',
   'SPLIT_TRANSACTIONS',
-] satisfies (WarningCode | 'REFUSED')[]
+] satisfies (WarningCode | 'REFUSED' | 'UNFINISHED')[]
 /** The text on repeated records says most of what these say. */
 const LAST: readonly string[] = ['GROUPS_REWOUND', 'GROUPS_NOT_SYNCED', 'ENDS_WITH_MARKER'] satisfies WarningCode[]
 /** These are about the whole request. The first row returns them, whichever topic that is. */
@@ -101,10 +103,14 @@ function repeatedText(rows: readonly AlterRow[]): string {
     ({ repeated_records: known, estimated_repeats: more }) => (known ?? null) === null || (more ?? null) === null,
   )
   const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
+  const unstored = rows.flatMap(row => (row.warning_codes?.includes('REPORT_INCOMPLETE') ? row.mirror_topic_name : []))
   const found = sentences(
     rewound.length > 0 && `${records} that ${namesOf(rewound)} had committed.`,
     estimateText(rows),
     unknown.length > 0 && `An unknown number for ${namesOf(unknown)}.`,
+    unstored.length > 0 &&
+      (offsets.length > 0 || rows.some(endsAtCut)) &&
+      `Unknown for other groups of ${namesOf(unstored)}.`,
   )
   const usual =
     offsets.length === 0
@@ -138,6 +144,15 @@ interface Finding {
   readonly set?: string | undefined
 }
 
+export const hadStopped = (row: AlterRow): boolean => row.error_name === 'MIRROR_ALREADY_STOPPED'
+
+function errorKindOf(row: AlterRow): Pick<Finding, 'code' | 'meaning'> {
+  if (hadStopped(row)) return { code: 'STOPPED', meaning: 'The mirror had already stopped.' }
+  return row.error_name === 'MIRROR_BUSY'
+    ? { code: 'UNFINISHED', meaning: 'The failover was accepted, but has not finished.' }
+    : { code: 'REFUSED', meaning: 'The failover was refused.' }
+}
+
 function risksOf(rows: readonly AlterRow[]): Risk[] {
   const split = rows.flatMap(row => row.split_transactions?.producers ?? [])
   const producers = [...new Set(split.map(each => each.transactional_id ?? `producer ${each.producer_id}`))]
@@ -148,8 +163,7 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
   const atRisk = `The restored retention will soon delete ${byteText(sum(rows.map(row => row.retention_bytes_at_risk)))} of old data.`
   const findings = rows.flatMap((row): Finding[] => {
     const topic = row.mirror_topic_name
-    if (row.error_code)
-      return [{ code: 'REFUSED', topic, message: row.error_message ?? '', meaning: 'The failover was refused.' }]
+    if (row.error_code) return [{ ...errorKindOf(row), topic, message: row.error_message ?? '' }]
     const blocked = row.partitions.find(({ waiting_for: what }) => what !== null)?.waiting_for
     return [
       ...(row.retention_bytes_at_risk ? [{ code: 'RETENTION_DELETES', topic, message: atRisk }] : []),

@@ -1,7 +1,7 @@
 /** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
 import { isStillRunning } from '../../../admin/start-mirror-action.ts'
 import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
-import { estimateText } from '../../../rest/schemas/failover-text.ts'
+import { estimateText, hadStopped } from '../../../rest/schemas/failover-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -35,18 +35,21 @@ export function printFailover(
   const accepted = rows.filter(row => !isRefused(row))
   const finished = accepted.filter(row => isDry || !isStillRunning(row))
   const isAtRisk = accepted.some(row => row.retention_bytes_at_risk)
+  const hasBegun = accepted.length > 0 || rows.some(isStillRunning)
   const steps = [
-    accepted.length < rows.length && 'Fix the cause of each refusal, and repeat the command for those topics.',
+    rows.some(row => isRefused(row) && !isStillRunning(row) && !hadStopped(row)) &&
+      'Fix the cause of each refusal, and repeat the command for those topics.',
+    rows.some(hadStopped) && 'If an earlier failover has stopped a mirror, its report has the result.',
     accepted.length > 0 && isDry && 'Stop the clients that still reach the source, and run this without --dry-run.',
     isAtRisk &&
       (isDry ? 'Add --keep-retention to keep the old data.' : 'To keep the old data, raise the retention now.'),
-    accepted.length > 0 && !isDry && lastStep(rows, sets),
+    hasBegun && !isDry && lastStep(rows, sets),
   ]
   printFailoverSummary(context, rows, {
     headline: `${isDry ? 'Would fail' : 'Failed'} over ${finished.length} of ${counted(rows.length, 'topic')} of link "${link}".`,
     sets,
     next: steps.filter(Boolean).join(' '),
-    details: isDry || accepted.length === 0 ? 'Add --details.' : detailsCommand(link),
+    details: !isDry && (accepted.length > 0 || rows.some(hadStopped)) ? detailsCommand(link) : 'Add --details.',
   })
 }
 

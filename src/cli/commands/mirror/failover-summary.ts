@@ -10,6 +10,8 @@ import { counted } from '../../words.ts'
 /** The command can print two more lines: the announcement of a dry run, and an error. */
 const LINES_MAX = 23
 const SET_LINES_MAX = 8
+/** What a shortened first finding leaves for the others. */
+const OTHER_LINES_MIN = 2
 const INDENT = ' '.repeat(10)
 
 export const showsSummary = ({ format, terminal }: CommandContext, details: boolean | undefined): boolean =>
@@ -51,7 +53,10 @@ function fitted(risks: readonly Risk[], linesMax: number, item: (text: string) =
     shown.length < risks.length ? item(`${counted(risks.length - shown.length, 'more finding')} in the details.`) : []
   const lines = (): string[] => [...shown.flat(), ...rest()]
   // The most serious risk keeps its remedy, even if less serious ones have to go.
-  if (forms[0] && forms[0].full.length < linesMax) shown[0] = forms[0].full
+  const first = forms[0]?.full ?? []
+  const room = linesMax - Math.min(OTHER_LINES_MIN, shown.slice(1).flat().length)
+  if (first.length > 0 && first.length < linesMax) shown[0] = first
+  else if (first.length > room && room > 2) shown[0] = [...first.slice(0, room - 1), '  … The details have the rest.']
   while (shown.length > 0 && lines().length > linesMax) shown.pop()
   for (const [index, brief] of shown.entries()) {
     const full = forms[index]?.full ?? brief
