@@ -6,7 +6,7 @@ import { simulateTails } from '../../support/simulation/tails/simulate-tails.ts'
 
 testHistories('a node drops only what the brokers have, and every replica reads like the source', 'simulate:tails', {
   count: 25,
-  kept: [1, 2, 21, 2041, 3132, 623_771_653],
+  kept: [1, 2, 21, 2041, 3132, 623_771_653, 820_001_054],
   exercises: [
     'drops',
     'starts at the tail',

@@ -97,9 +97,12 @@ export class DiskWatch {
     const { log, name } = replica
     if (log.failure || !log.tail.isPartial) return
     const oldestMs = this.#site.time.nowMs() - RETRIED_MS
+    // The leader's retention can delete a recent batch after the fetch response that gave this log its start offset.
+    const ofLeader = this.#site.cluster.replica(replica.assignment.leader, mirror.index)?.log.logStartOffset ?? 0
+    const startOffset = Math.max(log.logStartOffset, ofLeader)
     const recent = mirror
       .batchesOf(replica)
-      .find(({ baseOffset, timestamps }) => baseOffset >= log.logStartOffset && Math.max(...timestamps) >= oldestMs)
+      .find(({ baseOffset, timestamps }) => baseOffset >= startOffset && Math.max(...timestamps) >= oldestMs)
     this.#site.demand(!recent, () => `a node has skipped offset ${recent?.baseOffset} of ${name}, which may be retried`)
     this.#site.count('starts before recent batches')
   }
