@@ -45,5 +45,6 @@ test('a seed gives the same history every time', async () => {
 
 testHistories('two sites switch back and forth, and lose no record that is not exported', 'simulate:failback', {
   count: 2,
+  kept: [820_002_001],
   exercises: ['records', 'promote', 'HEALTHY reports'],
 })

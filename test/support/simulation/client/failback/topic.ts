@@ -1,5 +1,6 @@
 /** A topic with a copy on each cluster, the records that applications have written to it, and the rules for both. */
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import type { Uuid } from '../../../../../src/core/uuid.ts'
 import type { MirrorView, RecopyView } from '../../../../../src/link/api/engine-api.ts'
 import { formatAcl } from '../../../../../src/link/ports/index.ts'
@@ -135,16 +136,22 @@ export class Topic {
   /** What is still missing once the faults and the applications have stopped. */
   async difference(primary: Copy, view: MirrorView | undefined): Promise<string | undefined> {
     const mirror = this.peerOf(primary)
+    const shorter: number[] = []
     for (const partition of this.partitions) {
       const [own, peer] = [await primary.contents(partition), await mirror.contents(partition)]
       if (own.end !== peer.end) return `${mirror}-${partition} ends at ${peer.end}, not at ${own.end}`
       const kept = ({ records }: Contents) => [...records].filter(([, text]) => !this.written.get(text)?.isDeleted)
       assert.deepEqual(kept(peer), kept(own), `the copies of ${this.name}-${partition} differ`)
+      if (own.records.keys().some(offset => offset < peer.start)) shorter.push(partition)
     }
     const { acls } = primary.site.broker.node.controller.image
     const left = [...acls.values()].filter(({ resourceName }) => resourceName.endsWith(this.name))
     if (left.length > 0) return `${primary} keeps ${left.map(formatAcl).join(' and ')}`
-    const isHealthy = view?.health.level === 'HEALTHY' && view.lagTotal === 0
+    // If an application has deleted records just before a switch, the new primary keeps them. Its mirror reports that.
+    const [reason, ...others] = view?.health.reasons ?? []
+    const isOnlyShorter =
+      reason?.code === 'RECORDS_DELETED_EARLY' && others.length === 0 && isDeepStrictEqual(reason.partitions, shorter)
+    const isHealthy = (view?.health.level === 'HEALTHY' || isOnlyShorter) && view?.lagTotal === 0
     return isHealthy ? undefined : `${mirror} reports lag ${view?.lagTotal} and ${JSON.stringify(view?.health)}`
   }
 
