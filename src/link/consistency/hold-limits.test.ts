@@ -1,6 +1,7 @@
 /** When a consistency set gives up its cut, and when it must keep it. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { HeldTopics } from '../../replica/held-topics.ts'
 import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
 import { linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
@@ -151,6 +152,18 @@ describe('the hold of a consistency set', () => {
     fixture.work(1)
     await fixture.pass(50)
     assert.deepEqual(states(), ['CONSISTENT', 'NO_CUT'])
+  })
+
+  it('lasts for its time limit if the sets of other links fill the node, and then names them', async t => {
+    const fixture = await SetFixture.start({ [HOLD_KEY]: '120000' })
+    t.mock.method(HeldTopics.prototype, 'shareWhenFull', () => 0.003)
+    fixture.source.stalled.add('orders')
+    fixture.work(1)
+    await fixture.pass(110)
+    assert.equal(fixture.set.state, 'CONSISTENT')
+    await fixture.pass(15)
+    assert.equal(fixture.set.state, 'NO_CUT')
+    assert.match(fixture.set.reason ?? '', /other sets on the node hide most of them/)
   })
 
   it('ends at the disk limit only if the cut has stalled', async () => {

@@ -181,7 +181,10 @@ export class LinkSets {
     if (cut?.phase === 'abandoned') return without('NO_CUT', cut.reason ?? 'a failover has fallen back')
     if (cut?.phase === 'ended') {
       const left = listed(members.mirrors.map(({ mirrorTopic }) => mirrorTopic))
-      return without('UNKNOWN', `its failover has not finished for ${left}. If this lasts, repeat the failover`)
+      return without(
+        'UNKNOWN',
+        `its failover has not finished for ${left}. If this lasts, repeat the failover to see the cause`,
+      )
     }
     const { reason, check, confirmedMs } = this.tracker(set.name)
     const isValid = cut?.phase === 'cut' && covers(cut, members)

@@ -16,7 +16,7 @@ import { CutSearch } from './cut-search.ts'
 import { OFFSETS_TOPIC } from './offsets-reader.ts'
 import { SearchInterrupted, SetUnfit } from './search-errors.ts'
 import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers } from './set-members.ts'
-import { SourceReader } from './source-reader.ts'
+import { SourceReader, UNREPORTED } from './source-reader.ts'
 
 export type TrackerParts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'clock' | 'logger'>
 
@@ -40,8 +40,8 @@ const QUIET = 'The link then needs up to a minute for a new cut'
 const RETRY_MS = 5000
 /** A hold stops the consumers until its first cut, which takes about as long as the mirrors lag. */
 const FIRST_CUT_AGE_MS_MAX = 30_000
-/** How long a cut may stall on a full node. A search finds its first cut within `min`, apart from its readings. */
-const FULL_STALL_MS = { min: 5000, max: 30_000 }
+/** Longer than a search takes to find its first cut, apart from the time of its readings. */
+const FULL_STALL_MS = 5000
 /** An unchanged cut is stored this often. After a restart, its age is too high by at most this. */
 const RENEWAL_MS = 300_000
 
@@ -145,7 +145,7 @@ export class SetTracker {
     const found = halted === undefined ? search.find(stored) : undefined
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const isSilent = this.#reading && clock.monotonicMs() - this.#readingSinceMs > SILENCE_MS + this.#reader.periodMs
-    const ofSearch = isSilent ? 'the source has not reported the end offsets of all partitions' : search.waitingFor
+    const ofSearch = isSilent ? UNREPORTED : search.waitingFor
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : ofSearch
     this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
     const mayFind = this.#reading
@@ -227,15 +227,17 @@ export class SetTracker {
     const { clock } = this.#parts
     const share = outlines.reduce((max, outline) => Math.max(max, outline?.shareWhenFull ?? 0), 0)
     if (share === 0) return
-    const stallMsMax = Math.min(FULL_STALL_MS.min / share, FULL_STALL_MS.max) + 2 * this.#reader.periodMs
+    const stallMsMax = Math.min(FULL_STALL_MS / share, configs.must(HOLD_KEY)) + 2 * this.#reader.periodMs
     if (clock.monotonicMs() - this.#chance.sinceMs < stallMsMax) return
     const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
     const probe = (signal: AbortSignal): Promise<boolean> => source.describeTopics(oneTopic, signal).then(() => true)
     const hasSource =
       !configs.must('cluster.link.paused') && (await withDeadline(clock, SILENCE_MS, probe, stop).catch(() => false))
+    const cause =
+      share < 0.5 ? 'other sets on the node hide most of them. Check those with lockstep link describe' : this.reason
     if (hasSource && this.#chance.hasSource)
       throw new SetUnfit(
-        `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${this.reason}. ${QUIET}`,
+        `the records beyond the cut took half of lockstep.log.local.max.bytes. Raise that limit, or remove the cause: ${cause}. ${QUIET}`,
       )
     this.#chance = { sinceMs: clock.monotonicMs(), hasSource }
   }

@@ -17,6 +17,7 @@ import { type SetMembers, unmirroredProblem } from './set-members.ts'
 /** A set with a prefix lists all topics of the source. This bounds the cost of that on a large cluster. */
 const LISTING_PAUSE_MS = { perPartition: 0.5, max: 5000 }
 const READING_MS_MAX = 30_000
+export const UNREPORTED = 'the source has not reported the end offsets of all partitions'
 
 export interface ReadTopic {
   readonly name: string
@@ -100,10 +101,11 @@ export class SourceReader {
   async #readOnce(request: Request, topics: readonly ReadTopic[]): Promise<Reading> {
     const readAll = (signal: AbortSignal) =>
       mapAll(topics, async topic => [topic.name, await this.#readTopic({ ...request, signal }, topic)] as const)
+    const untilMs = this.#clock.monotonicMs() + READING_MS_MAX
     const read = await withDeadline(this.#clock, READING_MS_MAX, readAll, request.signal).catch(error => {
       // A former leader that does not respond would otherwise fail every reading before Metadata is requested.
       this.#described = new Map()
-      throw error
+      throw this.#clock.monotonicMs() < untilMs ? error : new Error(UNREPORTED, { cause: error })
     })
     if (this.loss !== undefined) throw new SearchInterrupted(this.loss)
     return new Map(read)

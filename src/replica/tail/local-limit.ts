@@ -234,7 +234,7 @@ export class LocalLimit {
   #holdBlocker(): string | undefined {
     const bytes = this.#limited().reduce((sum, { hiddenBytes = 0 }) => sum + hiddenBytes, 0)
     return bytes > HIDDEN_SHARE_MAX * this.#options.bytesMax
-      ? 'a consistency set hides them. If its source is lost, fail the set over or raise the limit'
+      ? 'a consistency set hides them. If its link is paused, resume it. If its source is lost, fail the set over'
       : undefined
   }
 
