@@ -187,6 +187,7 @@ test('a failover that has not finished does not tell the operator to start the c
     const { out } = await lockstep(engine, args, undefined, 200)
     match(out, /Failed over 1 of 2 topics.*"bank" is not ready.*Next .*The failover has not finished/s)
     doesNotMatch(out, /start them/)
+    match(out, /Lost .*committed after the cut.*\nRepeated +Unknown until the failover has finished/)
   }
 })
 
@@ -197,9 +198,9 @@ test('the summary shortens a long cause instead of leaving it out, and calls no 
   const busy = { errorCode: 50003, errorName: 'MIRROR_BUSY', errorMessage: cause, consistency: undefined }
   for (const change of [busy, { consistency: { ...row.consistency, isConsistent: false, reason: cause } }]) {
     engine.rows = [{ ...row, ...change }] as never
-    const { out } = await lockstep(engine, FAILOVER, undefined, 80)
+    const { out, err } = await lockstep(engine, FAILOVER, undefined, 80)
     match(out.replace(/\s+/g, ' '), /the disk is full.*The details have the rest/)
-    doesNotMatch(out, /refus/)
+    doesNotMatch(out + err, /refus/)
     ok(out.split('\n').length <= 24, out)
   }
 })

@@ -26,7 +26,8 @@ export function setDetails(set: ConsistencySetData): string {
   return `${members}; ${set.reason ?? cutText(set)}`
 }
 
-export const endsAtCut = (row: AlterRow): boolean => row.consistency?.is_consistent === true
+export const endsAtCut = ({ consistency }: AlterRow): boolean =>
+  Boolean(consistency?.is_consistent || consistency?.is_unfinished)
 
 /** One for each set, and first those that fall back. `atMs` is the time of the failover or of its dry run. */
 export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShown = EXPORTS_SHOWN): SetOutcome[] {

@@ -94,6 +94,7 @@ function lostText(rows: readonly AlterRow[]): string {
 }
 
 function repeatedText(rows: readonly AlterRow[]): string {
+  if (rows.some(row => row.consistency?.is_unfinished)) return 'Unknown until the failover has finished.'
   const offsets = rows.flatMap(row => row.group_offsets ?? [])
   const groupsWith = (count: (offset: (typeof offsets)[number]) => unknown): string[] => [
     ...new Set(offsets.filter(count).map(offset => offset.group_id)),
@@ -217,7 +218,12 @@ function riskOf(code: string, findings: readonly Finding[], topicCount: number):
 
 const namesOf = (names: readonly string[]): string =>
   listed(
-    names.map(name => (name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX - 1)}…` : name)),
+    // A text in parentheses stands for topics whose names are unknown.
+    names.map(name =>
+      name.length > NAME_LENGTH_MAX && !/^\([a-z ]{1,40}\)$/.test(name)
+        ? `${name.slice(0, NAME_LENGTH_MAX - 1)}…`
+        : name,
+    ),
     NAMES_MAX,
   )
 

@@ -1,4 +1,5 @@
 /** The table that every verb on mirrors prints: a row per partition, or one row with -1 for a refused topic. */
+import { isStillRunning } from '../../../admin/start-mirror-action.ts'
 import { listed } from '../../../core/listed.ts'
 import { endsAtCut } from '../../../rest/schemas/consistency-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
@@ -148,8 +149,9 @@ function rowsOf(row: AlterRow): Row[] {
 
 /** Says how many were refused, if any; undefined = none. */
 export function refusalText(result: readonly AlterRow[]): string | undefined {
-  const refused = result.filter(isRefused).length
-  return refused === 0
-    ? undefined
-    : `${refused} of ${counted(result.length, 'topic')} ${refused === 1 ? 'was' : 'were'} refused`
+  const failed = result.filter(isRefused)
+  if (failed.length === 0) return undefined
+  const [was, has] = failed.length === 1 ? ['was', 'has'] : ['were', 'have']
+  const outcome = failed.every(isStillRunning) ? `${has} not finished` : `${was} refused`
+  return `${failed.length} of ${counted(result.length, 'topic')} ${outcome}`
 }
