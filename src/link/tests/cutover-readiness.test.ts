@@ -12,6 +12,7 @@ import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/eng
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
+import { TwoNodes } from '../fakes/two-nodes.ts'
 import { type AclBinding, SourceError } from '../ports/index.ts'
 import { allowEveryone, denyWrites, markerOf } from '../ports/write-block-acls.ts'
 
@@ -685,4 +686,23 @@ test('a link that is no super user, and reads a topic without an ACL, shows that
   equal((await report(fixture, { sourceAllowsEveryone: false })).of('acls'), '')
   source.unreadable.add('orders')
   equal(await statusNow(), 'WARNING', 'the source denies the topic')
+})
+
+test("a mirror that has caught up on another node since that node's last report passes the lag check", async t => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  t.after(() => nodes.stop())
+  const engine = nodes.engines[1]
+  await engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: false })
+  const remote = nodes.source.addTopic('orders', 2).partitions[1]
+  ok(remote)
+  remote.batchesMax = 1
+  for (let offset = 0; offset < 5; offset++) remote.append(batchAt(offset, 1))
+  await engine.createMirror('west', mirrorRequest('orders'))
+  await nodes.mirrorAll()
+  await nodes.advance(2000)
+  await nodes.mirrorAll()
+  equal(engine.describeMirror('west', 'orders').lagMs, null)
+  const [{ checks }] = await Promise.all([engine.cutovers.check('west', { selection }), nodes.advance(10_000)])
+  equal(checks.find(({ name }) => name === 'lag')?.status, 'PASSED')
 })

@@ -11,10 +11,14 @@ const TIMEOUT_MS = 5000
 const GROUP_SYNCS: readonly TaskName[] = ['ConsumerOffsetSync', 'ShareGroupOffsetSync']
 /** After their cause has ended, these health reasons stay until the next fetch, which may wait for a backoff. */
 const UNTIL_NEXT_FETCH = new Set(['LAG_UNKNOWN', 'SOURCE_UNAVAILABLE', 'PARTITION_BLOCKED'])
+/** A leader that has just begun to fetch needs this long to catch up, to get its next cut, and to report both. */
+const NEW_LEADER_MS = 5000
 
 /** False while the link itself is down. The report then fails without a wait. */
-export const awaitsFetch = (runtime: LinkRuntime | undefined, { health }: MirrorView): boolean =>
-  runtime?.health.state === 'ACTIVE' && health.reasons.some(({ code }) => UNTIL_NEXT_FETCH.has(code))
+export const awaitsFetch = (runtime: LinkRuntime | undefined, { health, lags }: MirrorView): boolean =>
+  runtime?.health.state === 'ACTIVE' &&
+  (health.reasons.some(({ code }) => UNTIL_NEXT_FETCH.has(code)) ||
+    lags.some(({ behindMs = Infinity }) => behindMs < NEW_LEADER_MS))
 
 /** Never rejects. The last result of a task stands if its new run does not end in time. */
 export async function retrySyncs(
