@@ -1,7 +1,7 @@
 /** Tests of tables on screens of any width. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { shortNames } from './short-names.ts'
 import { GAP, layOut, type TextColumn } from './table-layout.ts'
 import { displayWidth, truncateText, wrapText } from './text-width.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { type Logger, silentLogger } from '../core/logger.ts'
 import { applyRecords } from '../metadata/fakes/apply-records.ts'
 import { plainImage } from '../metadata/fakes/plain-image.ts'

@@ -1,7 +1,7 @@
 /** Rates over a sliding window, and the pause that brings one back to its bound. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from './fakes/fast-check.ts'
 import { SampledRate } from './sampled-rate.ts'
 
 const windows = { count: 11, sizeMs: 1000 }

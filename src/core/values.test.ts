@@ -1,7 +1,6 @@
 /** Ids, offsets, error rows and config rows. */
 import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
 import {
   booleanRow,
   ConfigValueError,
@@ -13,6 +12,7 @@ import {
   stringRow,
 } from './config-rows.ts'
 import { type ErrorTable, errorFactory, messageOf } from './errors.ts'
+import { fc } from './fakes/fast-check.ts'
 import { offsetFromWire, offsetToWire } from './offset.ts'
 import { isUuid, randomUuid, uuidFromBytes, uuidToBytes, uuidToHex, ZERO_UUID } from './uuid.ts'
 

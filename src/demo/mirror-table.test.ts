@@ -2,7 +2,7 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import type { MirrorMetrics, PartitionMetrics } from './mirror-meter.ts'
 import { drawMirror, mirrorLine } from './mirror-table.ts'
 

@@ -5,6 +5,7 @@
 
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { seededRandom } from '../core/fakes/seeded-random.ts'
 import { silentLogger } from '../core/logger.ts'
@@ -122,11 +123,9 @@ async function interrupt(truncation: Truncation, seed: number): Promise<void> {
   )
 }
 
-const [first = 1, last = first] = (process.env['LOG_SEEDS'] ?? '1-8').split('-').map(Number)
-
 for (const truncation of truncations) {
   test(`a power loss amid ${truncation.name} leaves the old log, less of it, or the new one`, async () => {
-    for (let seed = first; seed <= last; seed++) {
+    for (const seed of chosenSeeds(8)) {
       await interrupt(truncation, seed).catch(error => {
         throw new Error(`seed ${seed}`, { cause: error })
       })

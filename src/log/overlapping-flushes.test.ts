@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { seededRandom } from '../core/fakes/seeded-random.ts'
 import { silentLogger } from '../core/logger.ts'

@@ -5,6 +5,7 @@
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { seededRandom } from '../core/fakes/seeded-random.ts'
 import { silentLogger } from '../core/logger.ts'
@@ -290,10 +291,8 @@ async function readFrom(log: PartitionLog, from: number): Promise<Buffer> {
   return Buffer.concat(parts)
 }
 
-const range = (process.env['LOG_SEEDS'] ?? '1-20').split('-').map(Number)
-
 test('random operations, crashes and disk failures leave a log that equals the model', async () => {
-  for (let seed = range[0] ?? 1; seed <= (range[1] ?? range[0] ?? 1); seed++) {
+  for (const seed of chosenSeeds(20)) {
     const run = new Run(seed)
     try {
       await run.open()

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { type MetadataRecord, MetadataRecordType as T } from '../protocol/metadata-records/registry.ts'
 import { applyRecords } from './fakes/apply-records.ts'

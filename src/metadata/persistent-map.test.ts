@@ -1,7 +1,7 @@
 /** Tests of the map that the metadata image keeps topics in. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { PersistentMap } from './persistent-map.ts'
 
 const change = fc.tuple(fc.constantFrom(...'abcdefghijklmnop'), fc.option(fc.integer()))

@@ -1,7 +1,7 @@
 /** Tests of the authorizer: against a model that looks at every ACL, and rule by rule. */
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { type AclEntry, AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from './acl.ts'
 import { type AclAction, AclOperation, type AclOperationName, AclResource, type Requester } from './authorizer.ts'
 import {

@@ -1,7 +1,7 @@
 /** Frames cut out of byte streams, however they arrive. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { FrameAssembler, FrameError } from './frame-assembler.ts'
 
 const frameOf = (body: Uint8Array): Buffer => {

@@ -1,17 +1,17 @@
 /** Every message in every version: round trips, and input that is cut, mutated or lies about its lengths. */
 
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
-import { randomInt } from 'node:crypto'
 import { test } from 'node:test'
+import { chosenSeed } from '../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../core/fakes/seeded-random.ts'
 import type { Random } from '../core/random.ts'
 import { everyMessageVersion, type MessageVersion } from './fakes/every-message.ts'
 import { randomValue } from './fakes/random-value.ts'
 import { DecodeError } from './schema/codec-errors.ts'
 
-/** Runs the body with a fresh seed and names the seed and the message when it fails. */
+/** Names the seed and the message if the body fails. */
 function forEveryVersion(body: (random: Random, shape: MessageVersion) => void): void {
-  const seed = randomInt(2 ** 32)
+  const seed = chosenSeed()
   for (const [index, shape] of everyMessageVersion.entries()) {
     try {
       body(seededRandom(seed + index), shape)

@@ -1,7 +1,7 @@
 /** The scan agrees with the record decoder on everything that it sums up, and refuses what the decoder refuses. */
 import { deepStrictEqual, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../core/fakes/fast-check.ts'
 import { readBatchHeader } from '../protocol/batches/batch-header.ts'
 import { recordBytesOf } from '../protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../protocol/batches/build-batch.ts'

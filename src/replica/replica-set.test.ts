@@ -4,6 +4,7 @@ import { deepStrictEqual, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { produce } from '../broker/fakes/requests.ts'
 import { TestNode } from '../broker/fakes/test-node.ts'
+import { chosenSeeds } from '../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
 import { seededRandom } from '../core/fakes/seeded-random.ts'
 import { randomUuid, ZERO_UUID } from '../core/uuid.ts'
@@ -34,7 +35,7 @@ test('a clean restart finds topics, data and configs again, in a new leader epoc
 })
 
 test('nothing acknowledged is lost when the power fails', async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of chosenSeeds(10)) {
     const fs = new MemoryFileSystem()
     const options = { fs, clusterId: randomUuid() }
     const before = await TestNode.start(options)

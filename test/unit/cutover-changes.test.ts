@@ -1,12 +1,13 @@
 /** Every change in every state of a cutover, and seeded pairs of changes, on the fakes. */
 
 import { test } from 'node:test'
+import { chosenSeed } from '../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../src/core/fakes/seeded-random.ts'
 import { CHANGE_NAMES, type History, nameOf, runHistory, STATES } from '../support/cutover/change-history.ts'
 import { ChangingFakes } from '../support/cutover/changing-fakes.ts'
 import { pick } from '../support/scenarios/chance.ts'
 
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const seed = chosenSeed()
 const pairs = Number(process.env['LOCKSTEP_ROUNDS'] ?? 40)
 
 async function run(history: History): Promise<void> {

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../core/clock.ts'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { ProducerEntry } from '../../log/producer-entry.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
@@ -434,7 +435,7 @@ async function produceAll(fixture: ForwardingFixture, count: number, isIdempoten
 
 for (const isIdempotent of [true, false])
   test(`${isIdempotent ? 'each batch is written once' : 'no batch is resent'}, in order, under faults`, async () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (const seed of chosenSeeds(5)) {
       const fixture = await ForwardingFixture.start()
       const random = seededRandom(seed)
       fixture.onWire = async () => {

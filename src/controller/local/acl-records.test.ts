@@ -1,8 +1,8 @@
 /** Tests of the commands about ACLs as pure decisions. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
 import { isCidr, parseCidr } from '../../core/cidr.ts'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import {
   type AclEntry,

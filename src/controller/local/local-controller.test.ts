@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OperationalError } from '../../core/errors.ts'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { MemoryFileSystem } from '../../log/fakes/memory-file-system.ts'
@@ -74,7 +75,7 @@ test('after a restart the image is the same, in a new epoch and with new leader 
 })
 
 test('nothing that a command acknowledged is lost in a power failure', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of chosenSeeds(20)) {
     const fs = new MemoryFileSystem()
     const random = seededRandom(seed)
     let acknowledged: unknown

@@ -4,7 +4,7 @@
  */
 import { ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { contains, countOf, eachPartition, NO_PARTITIONS, type Partitions } from '../modern-groups/partition-sets.ts'
 import type { AssignedMember, Assignor } from './assigned-member.ts'

@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { addEpoched, type EpochedPartitions, partitionsOf, topicPartitions } from '../modern-groups/partition-sets.ts'
 import type { GroupChange } from './consumer-group.ts'

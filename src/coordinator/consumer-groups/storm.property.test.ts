@@ -4,7 +4,7 @@
  */
 
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Random } from '../../core/random.ts'

@@ -5,8 +5,8 @@
 
 import { deepStrictEqual, rejects, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
 import { TestNode, type TestNodeOptions } from '../../broker/fakes/test-node.ts'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'

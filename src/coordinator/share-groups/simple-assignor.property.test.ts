@@ -1,7 +1,7 @@
 /** The assignor of share groups on random groups, again and again as members and partitions come and go. */
 import { ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { contains, countOf, eachPartition, NO_PARTITIONS, type Partitions } from '../modern-groups/partition-sets.ts'
 import { assignSimply, type SharingMember } from './simple-assignor.ts'

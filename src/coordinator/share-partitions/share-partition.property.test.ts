@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { ShareBench } from './fakes/share-bench.ts'
 import type { RecordEvent } from './record-state.ts'

@@ -1,7 +1,7 @@
 /** Batches laid over each other: every offset has the state of the batch that counts there. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import type { StateBatch } from './share-persister.ts'
 import { combineBatches, isSameState } from './state-batches.ts'
 

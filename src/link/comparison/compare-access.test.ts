@@ -1,7 +1,7 @@
 /** The comparison of access: against the authorizer for random ACLs, and rule by rule. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { operationWord } from '../../core/shell-words.ts'
 import { AclOperation, type AclOperationName, AclResource } from '../../metadata/authorizer.ts'
 import { arbitraryAcl, arbitraryRequester, imageWithAcls, numberedAcl } from '../../metadata/fakes/random-acls.ts'
@@ -11,7 +11,6 @@ import type { AccessFacts, AclBinding } from '../ports/index.ts'
 import { type AccessComparison, compareAccess } from './compare-access.ts'
 import { allowed, EffectiveAccess, namesOf } from './effective-access.ts'
 
-const SEED = Number(process.env['LOCKSTEP_SEED'] ?? 1)
 const NO_AUTHORIZER = facts({ rules: { kind: 'no-authorizer' } })
 
 const cluster = (allowsIfNoAcl: boolean | undefined, ...acls: readonly AclBinding[]): AccessFacts =>
@@ -51,7 +50,7 @@ function authorized({ acls, allowIfNoAcl }: { acls: AclBinding[]; allowIfNoAcl: 
     )
 }
 
-test(`the effective access is what the authorizer decides (seed ${SEED})`, () => {
+test('the effective access is what the authorizer decides', () => {
   const property = fc.property(arbitraryCluster, arbitraryRequester, (given, requester) => {
     const access = new EffectiveAccess({ kind: 'acls', acls: given.acls, allowsIfNoAcl: given.allowIfNoAcl })
     const names = namesOf(allowed(access.to('TOPIC', 'abc'), requester))
@@ -60,10 +59,10 @@ test(`the effective access is what the authorizer decides (seed ${SEED})`, () =>
       authorized(given)(requester),
     )
   })
-  fc.assert(property, { seed: SEED, numRuns: 500 })
+  fc.assert(property, { numRuns: 500 })
 })
 
-test(`every loss and gain that the authorizer shows is reported, and equal clusters differ in nothing (seed ${SEED})`, () => {
+test('every loss and gain that the authorizer shows is reported, and equal clusters differ in nothing', () => {
   const seen = { lost: 0, gained: 0 }
   const property = fc.property(arbitraryCluster, arbitraryCluster, arbitraryRequester, (there, here, requester) => {
     const [source, destination] = [there, here].map(({ acls, allowIfNoAcl }) => cluster(allowIfNoAcl, ...acls))
@@ -93,7 +92,7 @@ test(`every loss and gain that the authorizer shows is reported, and equal clust
       ok(reports('gains', operation) || /Every client gains/.test(text), `${operation}\n${text}`)
     }
   })
-  fc.assert(property, { seed: SEED, numRuns: 1000 })
+  fc.assert(property, { numRuns: 1000 })
   ok(seen.lost > 100 && seen.gained > 100, JSON.stringify(seen))
 })
 

@@ -1,7 +1,7 @@
 /** Filters of names against a second way of saying what they mean, for any filters and names. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { decidingFilters, isSelected, type NameFilter } from './name-filters.ts'
 
 const name = fc.stringMatching(/^[ab.]{1,4}$/)

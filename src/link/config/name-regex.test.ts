@@ -1,7 +1,7 @@
 /** REGEX filters against V8's backtracking matcher, and the errors and warnings for expressions that are mistakes. */
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { parseAclFilters } from './acl-filters.ts'
 import { configWarnings } from './config-warnings.ts'
 import { isSelected, parseNameFilters } from './name-filters.ts'
@@ -39,7 +39,7 @@ test('REGEX filters select the names that V8 matches as a whole', () => {
         outcomes.add(expected)
       }
     }),
-    { seed: 32, numRuns: 300 },
+    { numRuns: 300 },
   )
   equal(outcomes.size, 2)
 })

@@ -5,6 +5,7 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Engine } from '../engine.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -356,7 +357,7 @@ test('random changes never reduce access to a stopped mirror, and never grant wh
     ['READ', 'WRITE'],
     ['TOPIC orders', 'TOPIC running', 'GROUP g', 'GROUP h'],
   )
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of chosenSeeds(20)) {
     const random = seededRandom(seed)
     const below = (count: number) => Math.floor(random() * count)
     const some = (count: number) => Array.from({ length: count }, () => entries[below(entries.length)] ?? '')

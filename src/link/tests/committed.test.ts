@@ -1,6 +1,7 @@
 /** The engine over a destination that keeps only committed records, and fills every other offset with a marker. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Random } from '../../core/random.ts'
 import { planWrites } from '../../destination/client/records/plan-writes.ts'
@@ -112,7 +113,7 @@ async function mirroring(t: TestContext, { isCompacted = false } = {}) {
 const oneIn = (random: Random, count: number) => (): boolean => random() < 1 / count
 
 test('a mirror that fails inside batches and gaps, across leader changes, ends with the committed records', async t => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (const seed of chosenSeeds(6)) {
     const random = seededRandom(seed)
     const isCompacted = seed % 2 === 0
     const { fixture, faults, source, log, view, records, verify, copies } = await mirroring(t, { isCompacted })

@@ -5,6 +5,7 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Random } from '../../core/random.ts'
 import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
@@ -94,7 +95,7 @@ function found({ cluster, exported }: PeerCluster): bigint[] {
 }
 
 test('after any history of failovers, restores and crashes both are made the same, and nothing acknowledged is lost silently', async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const seed of chosenSeeds(8)) {
     const fixture = await mirrored()
     const { east, west } = fixture
     const acknowledged: bigint[] = []

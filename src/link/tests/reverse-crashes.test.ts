@@ -2,6 +2,7 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerFixture } from '../fakes/peer-clusters.ts'
@@ -80,7 +81,7 @@ async function step(fixture: PeerFixture, random: () => number, acknowledged: bi
 }
 
 test('after any history of reverses, failovers, restores and crashes there is a way to one writer, and nothing is lost silently', async () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (const seed of chosenSeeds(10)) {
     const fixture = await mirroredPeers()
     const { east, west } = fixture
     const acknowledged: bigint[] = []

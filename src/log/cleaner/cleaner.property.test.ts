@@ -5,6 +5,7 @@
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'
@@ -191,10 +192,8 @@ class Run {
 const factsOf = (record: ModelRecord | undefined) =>
   record && { offset: record.offset, timestamp: record.timestamp, key: record.key, value: record.value }
 
-const [first = 1, last = 30] = (process.env['LOG_SEEDS'] ?? '1-8').split('-').map(Number)
-
 test('whatever is cleaned, and whenever it is interrupted, readers find the last value of every key and nothing aborted', async () => {
-  for (let seed = first; seed <= last; seed++) {
+  for (const seed of chosenSeeds(8)) {
     const run = new Run(seed)
     try {
       await run.open()

@@ -3,7 +3,7 @@
  * commands about ACLs.
  */
 
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { type Uuid, uuidFromBytes } from '../../core/uuid.ts'
 import { type MetadataRecord, MetadataRecordType } from '../../protocol/metadata-records/registry.ts'
 import { type AclEntry, type AclImage, AclPattern, AclPermission, ALL_OPERATIONS, WILDCARD } from '../acl.ts'

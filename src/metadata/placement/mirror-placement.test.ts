@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { javaBroker, joinedImage, lockstepBroker } from '../fakes/joined-images.ts'

@@ -1,7 +1,7 @@
 /** SCRAM: the example of RFC 7677 on both sides, names and passwords of every kind, and attacks on either side. */
 import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { AuthenticationAborted } from './client-exchange.ts'
 import { scramClient } from './client-mechanisms.ts'
 import { parseClientFirst, SCRAM_MECHANISMS, type ScramMechanism, scramCredential } from './scram.ts'

@@ -1,6 +1,7 @@
 /** Any part of any read_committed response shows exactly the committed records. */
 import { deepEqual, equal, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { isControl, isTransactional } from './batch-header.ts'
 import { batchesIn } from './batch-iteration.ts'
@@ -10,7 +11,7 @@ import { fetchCommitted, randomLog, recordsOfAll } from './fakes/random-log.ts'
 import { verifyBatch } from './verify-batch.ts'
 
 test('the rest of a response has the committed records, wherever the response and the rest begin', () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (const seed of chosenSeeds(60)) {
     const random = seededRandom(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const log = randomLog(random, { batches: 30, isCompacted: seed % 2 === 0 })

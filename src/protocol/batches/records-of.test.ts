@@ -1,7 +1,7 @@
 /** Records in, records out; Kafka's own bytes; and bytes that nobody should have sent. */
 import { deepEqual, equal, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { BatchError } from './batch-error.ts'
 import { compressionNames, compressionOf, readBatchHeader } from './batch-header.ts'
 import { at, HEADER_BYTES } from './batch-layout.ts'

@@ -1,6 +1,7 @@
 /** The fast merge agrees with the decoder, and declines everything else. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { batchesIn, recordBytesOf } from './batch-iteration.ts'
 import { at, HEADER_BYTES } from './batch-layout.ts'
@@ -21,7 +22,7 @@ function merged(...batches: Buffer[]): Buffer | undefined {
 }
 
 test('the merged batch has the same bytes as one that is built from the decoded records', () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of chosenSeeds(30)) {
     const random = seededRandom(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const batches = Array.from({ length: 2 + below(6) }, () => {

@@ -1,7 +1,7 @@
 /** Numbers of the record format: sizes, bytes and the way back. */
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../core/fakes/fast-check.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.ts'
 

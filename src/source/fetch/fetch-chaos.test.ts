@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Random } from '../../core/random.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
@@ -22,7 +23,7 @@ const FAULTS = [
   ErrorCode.OFFSET_OUT_OF_RANGE,
 ]
 
-for (let seed = 1; seed <= 5; seed++) {
+for (const seed of chosenSeeds(5)) {
   test(`every offset arrives once and in order whatever happens to the source (seed ${seed})`, async t => {
     const random = seededRandom(seed)
     const bench = await startBench(t, { brokers: BROKERS.length, fetch: { connectionsPerBroker: 1 + (seed % 3) } })

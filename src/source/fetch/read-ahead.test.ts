@@ -4,6 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as tick } from 'node:timers/promises'
 import { ByteBudget } from '../../core/byte-budget.ts'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
@@ -71,7 +72,7 @@ function fixture(seed: number, { isRegular = false, failureRate = 0, rangeBytes 
 }
 
 test('every batch is delivered once and in order, despite gaps, wrong estimates and failed fetches', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of chosenSeeds(20)) {
     const { batches, budget, seen, run } = fixture(seed, { failureRate: 0.05 })
     for (let turn = 0; turn < 100; turn++) await run()
     ok(seen.bases.length > 700, `seed ${seed}`)

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sleep } from '../../core/clock.ts'
+import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { ForwardResult } from '../../core/produce-forwarding.ts'
@@ -257,7 +258,7 @@ test('a response from before a new divergence check, or for a stopped partition,
 
 test('the sink gets every batch once and in order, whatever is written, rejected or late', async () => {
   let fetches = 0
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of chosenSeeds(40)) {
     const random = seededRandom(seed)
     const below = (bound: number) => Math.floor(random() * bound)
     const simulation = new Simulation()

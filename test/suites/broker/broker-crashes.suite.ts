@@ -4,6 +4,7 @@
 import { ok } from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -11,7 +12,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed, integerBelow } from '../../support/scenarios/chance.ts'
+import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
 import { CrashLoad } from '../../support/scenarios/crash-load.ts'
 
 const opened = new Opened()

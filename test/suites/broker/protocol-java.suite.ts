@@ -3,10 +3,10 @@
  */
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
-import { randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { messageFiles, readDefinitions } from '../../../scripts/messages/message-files.ts'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { allApis } from '../../../src/protocol/api-registry.ts'
 import { errorName, kafkaErrors } from '../../../src/protocol/errors.ts'
@@ -48,7 +48,7 @@ test('the committed tables are what the generator makes from the jars', { skip }
 })
 
 test('Java encodes the same values to the same bytes, every message in every version', { skip }, async () => {
-  const seed = randomInt(2 ** 32)
+  const seed = chosenSeed()
   const random = seededRandom(seed)
   const cases = everyMessageVersion.flatMap(shape =>
     Array.from({ length: VALUES_PER_VERSION }, () => ({ shape, value: randomValue(random, shape) })),

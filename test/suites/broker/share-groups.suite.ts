@@ -7,6 +7,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -14,7 +15,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed, integerBelow } from '../../support/scenarios/chance.ts'
+import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
 import {
   accountOf,
   checkAccount,

@@ -3,13 +3,14 @@
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { eventually } from '../../support/eventually.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed, integerBelow, pick } from '../../support/scenarios/chance.ts'
+import { chosenRounds, integerBelow, pick } from '../../support/scenarios/chance.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { committedCounts, startWordCount } from '../../support/scenarios/word-count.ts'
 

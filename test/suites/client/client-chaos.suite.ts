@@ -5,6 +5,7 @@
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import {
   affectedRequests,
@@ -31,7 +32,7 @@ import type { Consumed } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
 /** The first ten faults of the default include a freeze, a kill, a late request and a foreign write. */
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 106)
+const seed = chosenSeed(106)
 const LINK = 'west'
 const EXPIRATION_MS = '30000'
 const CLEANER = { 'log.cleaner.backoff.ms': '2000', 'log.cleaner.dedupe.buffer.size': '2000000' }

@@ -6,6 +6,7 @@ import { deepStrictEqual } from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { mapBounded } from '../../../src/core/bounded-work.ts'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'
 import { readTopicsInPython } from '../../support/clients/confluent.ts'
@@ -25,7 +26,7 @@ import { skipWithout } from '../../support/requirements.ts'
 import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const seed = chosenSeed()
 const count = chosenRounds(24)
 const WAVE_SIZE = 120
 const OWN_RETENTION = 'own-retention'

@@ -5,6 +5,7 @@
 
 import { notStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { columnNamed, MATRICES, nameOf, pairsOf } from '../../support/degraded/matrices.ts'
 import { runColumns } from '../../support/degraded/round.ts'
@@ -12,7 +13,7 @@ import type { Site } from '../../support/degraded/site.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { pick } from '../../support/scenarios/chance.ts'
 
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const seed = chosenSeed()
 const mode = process.env['LOCKSTEP_MODE'] === 'client' ? 'client' : 'joined'
 const column =
   'LOCKSTEP_SEED' in process.env

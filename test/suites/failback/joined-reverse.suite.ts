@@ -5,11 +5,12 @@
 
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { eventually } from '../../support/eventually.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { topicConfigAt } from '../../support/scenarios/broker-view.ts'
-import { chosenRounds, chosenSeed, pick } from '../../support/scenarios/chance.ts'
+import { chosenRounds, pick } from '../../support/scenarios/chance.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 import { assertSameCopies, endsOf, fill, javaOf, leadersIn, partitions } from '../../support/scenarios/joined-copies.ts'
 import { type JoinedPeersFixture, startJoinedPeers } from '../../support/scenarios/joined-peers-fixture.ts'

@@ -6,10 +6,11 @@
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { Partitioners } from 'kafkajs'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'
-import { chosenRounds, chosenSeed, pick } from '../../support/scenarios/chance.ts'
+import { chosenRounds, pick } from '../../support/scenarios/chance.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 import type { AlterMirrorRow, MirrorData } from '../../support/scenarios/mirror-link.ts'
 import {

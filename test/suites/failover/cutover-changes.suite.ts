@@ -6,6 +6,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { denyWrites } from '../../../src/link/ports/write-block-acls.ts'
 import { repositoryRoot } from '../../support/cache.ts'
@@ -20,7 +21,7 @@ import { pick } from '../../support/scenarios/chance.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 
 const skip = skipWithout('java')
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const seed = chosenSeed()
 const random = seededRandom(seed)
 const BLOCK = ['--block-writes', '--source-allows-everyone=true', '--max-lag=1m', '--force']
 /** Nothing is killed here, and concurrent histories can starve a broker until it is fenced. */

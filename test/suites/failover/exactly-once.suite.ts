@@ -5,12 +5,13 @@
  */
 import { deepEqual, ok } from 'node:assert/strict'
 import { before, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { CONTROL, type Outcome } from '../../support/exactly-once/bank-link.ts'
 import { MODES } from '../../support/exactly-once/site.ts'
 import { type NodeFault, runWave, type WavePlan } from '../../support/exactly-once/wave.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
+import { chosenRounds } from '../../support/scenarios/chance.ts'
 
 const skip = skipWithout('java')
 const seed = chosenSeed()

@@ -4,13 +4,13 @@
  */
 import { deepStrictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
 import { BOUNDED } from '../../support/rehearsal/bounded.ts'
 import { rehearseDisaster } from '../../support/rehearsal/disaster.ts'
 import { rehearseMigration } from '../../support/rehearsal/migration.ts'
 import { humanReport } from '../../support/rehearsal/report.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenSeed } from '../../support/scenarios/chance.ts'
 
 const skip = skipWithout('java', 'python')
 const options = (t: TestContext) => ({

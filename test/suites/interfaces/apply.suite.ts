@@ -9,6 +9,7 @@ import { AdminClient } from '../../../src/admin/index.ts'
 import { lockstepAt, type Result } from '../../../src/cli/fakes/run-command.ts'
 import { formatYaml } from '../../../src/cli/yaml-output.ts'
 import { mapBounded } from '../../../src/core/bounded-work.ts'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { applySequence, FILES_PER_SEQUENCE } from '../../support/automation/apply-sequence.ts'
 import { loadWithPyYaml } from '../../support/automation/pyyaml.ts'
@@ -18,7 +19,7 @@ import { freePorts } from '../../support/free-port.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed, pick } from '../../support/scenarios/chance.ts'
+import { chosenRounds, pick } from '../../support/scenarios/chance.ts'
 
 const opened = new Opened()
 const folder = await mkdtemp(join(tmpdir(), 'lockstep-apply-'))

@@ -3,6 +3,7 @@ import { deepStrictEqual, equal, ok } from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { MirrorMaker, MIRROR_MAKER_VERSION as version } from '../../../bench/mirror/mirror-maker.ts'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { eventually } from '../../support/eventually.ts'
 import { installedPackage } from '../../support/installed-package.ts'
@@ -14,7 +15,7 @@ import { compareWithClasses } from '../../support/mirror-maker/class-comparison.
 import { generatedNames } from '../../support/mirror-maker/generated-files.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
+import { chosenRounds } from '../../support/scenarios/chance.ts'
 
 const seed = chosenSeed()
 

@@ -7,6 +7,7 @@
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import type { Random } from '../../../src/core/random.ts'
 import { ChaosNode } from '../../support/chaos/chaos-node.ts'
@@ -159,7 +160,7 @@ test('after random faults, no replica has lost a committed record and the mirror
 }, async (t: TestContext) => {
   const { source, there, here, replica, copies } = fixture
   let hasPassed = false
-  const seed = Number(process.env['LOCKSTEP_SEED'] ?? 101)
+  const seed = chosenSeed(101)
   t.diagnostic(`LOCKSTEP_SEED=${seed}`)
   const random = seededRandom(seed)
   const load = await CrashLoad.start(there.driver, { ...source.node(1), bootstrap: source.bootstrap }, seed)

@@ -6,6 +6,7 @@
 
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { compareAgedTopics } from '../../support/differential/aged-topics.ts'
 import { hasFailed, keepsDeletedKeys } from '../../support/differential/compare.ts'
@@ -20,7 +21,7 @@ import { chosenDestination, startDestination } from '../../support/scenarios/des
 import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
 
 const skip = skipWithout('java')
-const seed = Number(process.env['LOCKSTEP_SEED'] ?? 1)
+const seed = chosenSeed()
 const mode = chosenDestination() ? 'joined' : 'standalone'
 const count = chosenRounds(60)
 

@@ -7,13 +7,14 @@
  */
 import { ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import type { MirrorRun } from '../../support/differential/swarm/mirror-run.ts'
 import { drawWave } from '../../support/differential/swarm/plan.ts'
 import { startSite } from '../../support/differential/swarm/site.ts'
 import { SwarmWave } from '../../support/differential/swarm/swarm-wave.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { chosenRounds, chosenSeed } from '../../support/scenarios/chance.ts'
+import { chosenRounds } from '../../support/scenarios/chance.ts'
 import { previousRelease, RELEASES, type Release } from '../../support/upgrade/previous-release.ts'
 
 const WAVE_SIZE = 100

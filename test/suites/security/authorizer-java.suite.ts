@@ -2,7 +2,7 @@
 // equal filters.
 import { deepStrictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../src/core/fakes/fast-check.ts'
 import { AclPattern, AclPatternFilter, AclPermission, ALL_OPERATIONS, ANY, aclKey } from '../../../src/metadata/acl.ts'
 import { type AclFilter, aclMatches } from '../../../src/metadata/acl-filter.ts'
 import { AclOperation, AclResource } from '../../../src/metadata/authorizer.ts'

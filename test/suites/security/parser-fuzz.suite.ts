@@ -1,5 +1,5 @@
 /**
- * Seeded mutations of valid input: every parser returns a value or throws its own error. FUZZ_SEED picks other inputs.
+ * Seeded mutations of valid input: every parser returns a value or throws its own error.
  */
 
 import { match, ok, strictEqual } from 'node:assert/strict'
@@ -7,6 +7,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { ConfigValueError } from '../../../src/core/config-rows.ts'
 import { OperationalError } from '../../../src/core/errors.ts'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { JaasError, parseJaas } from '../../../src/core/jaas.ts'
 import { parseProperties } from '../../../src/core/properties.ts'
@@ -38,7 +39,7 @@ import { runTool } from '../../support/child-process.ts'
 import { oversizedInputs } from '../../support/hostile/oversized-inputs.ts'
 import { produceFrame } from '../../support/hostile/raw-topic.ts'
 
-const SEED = Number(process.env['FUZZ_SEED'] ?? 1)
+const SEED = chosenSeed()
 const EXTREMES = ['00', 'ff', '7fffffff', 'ffffffff', '80000000', 'ffffffff07', '5c', '22', '0a', '5b']
 
 /** Replaces up to three short ranges: with a random byte, an extreme length, another range, or nothing. */

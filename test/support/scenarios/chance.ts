@@ -1,9 +1,6 @@
 // Choices of the randomised suites: every one follows from the seed that is printed.
 import type { Random } from '../../../src/core/random.ts'
 
-/** `LOCKSTEP_SEED`, or a fixed one, because a run on real Kafka cannot be replayed exactly. Long runs set a new one. */
-export const chosenSeed = (): number => Number(process.env['LOCKSTEP_SEED'] ?? 1)
-
 /** `LOCKSTEP_ROUNDS`, or the number that CI has time for. */
 export const chosenRounds = (inCi: number): number => Number(process.env['LOCKSTEP_ROUNDS'] ?? inCi)
 

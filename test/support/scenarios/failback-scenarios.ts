@@ -1,8 +1,9 @@
 // The tests of the failback suites: the whole way there and back between two sides of any shape, undisturbed and with
 // kill -9 between its steps.
 import { after, before, type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { skipWithout } from '../requirements.ts'
-import { chosenRounds, chosenSeed } from './chance.ts'
+import { chosenRounds } from './chance.ts'
 import { FailbackCycle } from './failback-cycle.ts'
 import { type FailbackFixture, startFailbackFixture } from './failback-fixture.ts'
 import { FailbackKills } from './failback-kills.ts'

@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../core/fakes/fast-check.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
 import type { PartitionImage } from '../../../metadata/metadata-image.ts'

@@ -1,18 +1,18 @@
-/** Random histories of faults. SEEDS=n runs more of them, and SEED=n a single one. */
+/** Random histories of faults. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { isControl } from '../../../protocol/batches/batch-header.ts'
 import { TOPIC_ID } from './fakes/fake-kafka.ts'
 import { type FakeNode, type MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
 import { PARTITIONS, simulate } from './fakes/random-history.ts'
 
-const { SEED: single, SEEDS: count = '4' } = process.env
-const seeds = single ? [Number(single)] : Array.from({ length: Number(count) }, (_, index) => index + 1)
+const seeds = chosenSeeds(4)
 
 async function forEachSeed(run: (seed: number) => Promise<void>): Promise<void> {
   for (const seed of seeds)
     await run(seed).catch(error => {
-      throw new Error(`SEED=${seed}: ${error.message}`, { cause: error })
+      throw new Error(`seed ${seed}: ${error.message}`, { cause: error })
     })
 }
 

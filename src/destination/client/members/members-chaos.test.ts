@@ -1,12 +1,12 @@
-/** Three nodes under random freezes, restarts and lost messages. MEMBERS_HISTORIES sets the number of histories. */
+/** Three nodes under random freezes, restarts and lost messages. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { chosenSeed } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { uuidFromBytes } from '../../../core/uuid.ts'
 import type { Interception } from './fakes/bench-process.ts'
 import { type BenchNode, MembersBench } from './fakes/members-bench.ts'
 
-const HISTORIES = Number(process.env['MEMBERS_HISTORIES'] ?? 1)
 const FAULTS = 12
 /** Produce, Fetch, and the APIs of groups and transactions. */
 const API_KEYS = [0, 1, 10, 11, 12, 14, 22, 24, 25, 26, 28]
@@ -14,8 +14,8 @@ const topicId = uuidFromBytes(Buffer.alloc(16, 7))
 const lost = (): Promise<never> => Promise.reject(new Error('the connection was reset'))
 const counterOf = ({ store }: BenchNode): string[] => store.get('counter')?.toString().split(' ') ?? []
 
-for (let seed = 1; seed <= HISTORIES; seed++)
-  test(`leases never overlap and no acknowledged put is lost, seed ${seed}`, t => runHistory(t, seed))
+const seed = chosenSeed()
+test(`leases never overlap and no acknowledged put is lost, seed ${seed}`, t => runHistory(t, seed))
 
 async function runHistory(t: TestContext, seed: number): Promise<void> {
   const bench = await MembersBench.start(t)

@@ -2,6 +2,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import type { StateRecord } from '../../../link/ports/index.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
@@ -56,7 +57,7 @@ function compact(log: Log, belowOffset: number): void {
 }
 
 test('foreign records, copied batches, compaction and new keys leave every node with what the nodes wrote', () => {
-  for (let seed = 1; seed <= 200; seed++) {
+  for (const seed of chosenSeeds(200)) {
     const random = seededRandom(seed)
     const below = (bound: number) => Math.floor(random() * bound)
     const anyRecord = (value: string) => record(`k${below(5)}`, below(4) === 0 ? undefined : value)

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok, throws } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { compressionOf, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { CODEC_MASK, HEADER_BYTES } from '../../../protocol/batches/batch-layout.ts'
@@ -51,7 +52,7 @@ async function merged(writes: readonly PlannedWrite[], options: MergeOptions): P
 const codecOf = ({ bytes }: BatchWrite) => compressionOf(readBatchHeader(bytes, 0))
 
 test('any log, fetched in any pieces from any offset, ends with the committed records at their offsets', async () => {
-  for (let seed = 1; seed <= 90; seed++) {
+  for (const seed of chosenSeeds(90)) {
     const random = seededRandom(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const log = randomLog(random, { batches: 25, isCompacted: seed % 2 === 0 })

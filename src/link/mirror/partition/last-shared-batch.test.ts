@@ -2,6 +2,7 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
@@ -11,7 +12,7 @@ import { findDivergencePoint } from './divergence-point.ts'
 import { lastSharedBatch } from './last-shared-batch.ts'
 
 test('of logs that were both compacted it is the last batch that both still have', async () => {
-  for (let seed = 1; seed <= 150; seed++) {
+  for (const seed of chosenSeeds(150)) {
     const random = seededRandom(seed)
     const common = batchesFrom(0, random, { count: 1 + Math.floor(random() * 150), producerId: 1n, epoch: 7 })
     const end = endOf(common)

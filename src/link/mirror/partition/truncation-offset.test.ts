@@ -2,13 +2,14 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
 import { batchesFrom, copiesOf, endOf } from '../../fakes/two-copies.ts'
 import { findTruncationOffset } from './truncation-offset.ts'
 
 test('whatever the logs look like, the cut is behind the last batch that both have, found with few questions', async () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (const seed of chosenSeeds(60)) {
     const random = seededRandom(seed)
     const common = batchesFrom(0, random, { count: 1 + Math.floor(random() * 60), producerId: 1n, epoch: 7 })
     const end = endOf(common)

@@ -1,7 +1,7 @@
 /** Verification of what the source sent: anything damaged or out of order is refused, holes and new epochs pass. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../core/fakes/fast-check.ts'
 import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
 import { type VerifyContext, verifyBatches } from './verify-batches.ts'

@@ -1,7 +1,7 @@
 /** Two copies of one log: equal however each was cleaned, and every deviation is found where it is. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../core/fakes/fast-check.ts'
 import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
 import { stampLeaderEpoch } from '../../../protocol/batches/batch-layout.ts'
 import { buildBatch } from '../../../protocol/batches/build-batch.ts'

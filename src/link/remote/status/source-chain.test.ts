@@ -1,7 +1,7 @@
 /** Chains of mirrors: which source topics would lead back here, and what is known behind the others. */
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../core/fakes/fast-check.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { checkedChain, topicOrigins } from './chain-rules.ts'
 import { chainOf, mirrorChain, type SourceStatusView, trueConfigs } from './source-chain.ts'

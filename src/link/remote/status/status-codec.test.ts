@@ -1,7 +1,7 @@
 /** What is published comes back as it was; what cannot be read is named, and never more than that. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../../core/fakes/fast-check.ts'
 import { type Uuid, uuidFromBytes, ZERO_UUID } from '../../../core/uuid.ts'
 import { encodeStateKey, type StateKey, stateKeyText } from '../../state/records/state-key.ts'
 import {
