@@ -1,6 +1,6 @@
 /**
  * How fast clients write to and read from a Lockstep node, beside a real Kafka in the same run:
- * `npm run bench:broker -- --quick`.
+ * `npm run bench -- broker --quick`.
  */
 import { mkdtemp } from 'node:fs/promises'
 import { loadavg, tmpdir } from 'node:os'

@@ -1,5 +1,5 @@
 /**
- * Client mode against its targets: `npm run bench:client -- [OPTIONS] [CASE...]`. Every case starts a fresh node with
+ * Client mode against its targets: `npm run bench -- client [OPTIONS] [CASE...]`. Every case starts a fresh node with
  * default settings, and ends with a comparison of the copy with its source.
  */
 import { loadavg } from 'node:os'

@@ -1,4 +1,4 @@
-/** How fast Fetch responses with 500 partitions are decoded and encoded on one core: `npm run bench:codec`. */
+/** How fast Fetch responses with 500 partitions are decoded and encoded on one core: `npm run bench -- codec`. */
 import { strictEqual } from 'node:assert/strict'
 import { randomUuid } from '../src/core/uuid.ts'
 import { FetchResponse } from '../src/protocol/messages/01-fetch.ts'

@@ -2,7 +2,7 @@
  * The cost of a consistency set under many transactions: the age of its cut, the node's CPU time, and the latency of a
  * topic outside the set. One link runs without and with the set in turns.
  *
- * `npm run bench:consistency -- [--mode standalone|joined] [--rate N] [--producers N] [--no-offsets] [--runs N]
+ * `npm run bench -- consistency [--mode standalone|joined] [--rate N] [--producers N] [--no-offsets] [--runs N]
  * [--seconds N] [--warm-up SECONDS] [--java] [--profile]`
  */
 import { ok, strictEqual } from 'node:assert/strict'

@@ -1,4 +1,4 @@
-/** The time without writers of a cutover under Java and librdkafka load, in both modes: `npm run bench:cutover`. */
+/** The time without writers of a cutover under Java and librdkafka load, in both modes: `npm run bench -- cutover`. */
 import { equal } from 'node:assert/strict'
 import { loadavg } from 'node:os'
 import { setTimeout as latency } from 'node:timers/promises'

@@ -1,6 +1,6 @@
 /**
- * What produce forwarding costs a producer, in both modes: `npm run bench:forwarding`. The source is behind the relay
- * of the WAN benchmark. Targets at 50 ms RTT: about one round trip of added latency, 80% of the throughput of a
+ * What produce forwarding costs a producer, in both modes: `npm run bench -- forwarding`. The source is behind the
+ * relay of the WAN benchmark. Targets at 50 ms RTT: about one round trip of added latency, 80% of the throughput of a
  * producer that writes to the source across the same line, and a longest pause of about 3 s for 200 topics.
  */
 import { loadavg } from 'node:os'

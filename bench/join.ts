@@ -1,6 +1,6 @@
 /**
  * What it takes to have a topic of a source on two Java replicas: through a joined Lockstep node, with MirrorMaker 2,
- * and Kafka's own replication as the ceiling: `npm run bench:join -- --quick`.
+ * and Kafka's own replication as the ceiling: `npm run bench -- join --quick`.
  */
 import { mkdtemp } from 'node:fs/promises'
 import { loadavg, tmpdir } from 'node:os'

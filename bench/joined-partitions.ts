@@ -1,6 +1,6 @@
 /**
  * What thousands of mirror partitions cost a node that has joined an Apache Kafka cluster, and that cluster's brokers:
- * `npm run bench:joined-partitions`.
+ * `npm run bench -- joined-partitions`.
  */
 import { loadavg } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'

@@ -1,7 +1,7 @@
 /**
  * The CPU time and the latency of live traffic: small batches over many partitions, beside an untuned MirrorMaker 2.
  *
- * `npm run bench:live -- [CASE...] [--mode client|standalone|joined] [--rate N] [--quiet PARTITIONS] [--runs N]
+ * `npm run bench -- live [CASE...] [--mode client|standalone|joined] [--rate N] [--quiet PARTITIONS] [--runs N]
  * [--seconds N] [--no-mirror-maker] [--profile]`
  *
  * The cases are `plain`, `lz4`, `distant`, `peak` and `quiet`. `--mode`, `--rate` and `--quiet` are repeatable.

@@ -1,5 +1,5 @@
 /**
- * How fast one partition's log takes and gives batches, on the disk of the temporary directory: `npm run bench:log`.
+ * How fast one partition's log takes and gives batches, on the disk of the temporary directory: `npm run bench -- log`.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'

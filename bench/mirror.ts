@@ -1,6 +1,6 @@
 /**
  * How fast and how cheaply a Lockstep node mirrors, beside MirrorMaker 2 doing the same work:
- * `npm run bench:mirror -- --quick`.
+ * `npm run bench -- mirror --quick`.
  */
 import { loadavg } from 'node:os'
 import { parseArgs } from 'node:util'

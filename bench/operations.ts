@@ -2,7 +2,7 @@
  * Times auto-create, promote and failover of many topics beside the floor: Kafka's AdminClient making the same
  * creations, reassignments and config changes in batches. A time ends when the new leaders serve all partitions.
  *
- * `npm run bench:operations -- [--mode joined|standalone] [--topics N] [--partitions PER_TOPIC] [--groups N] [--rtt MS]
+ * `npm run bench -- operations [--mode joined|standalone] [--topics N] [--partitions PER_TOPIC] [--groups N] [--rtt MS]
  * [--idle SECONDS] [--together] [--no-floor] [--profile FOLDER] [--recovery]`
  *
  * `--recovery` compares idle CPU time and a failover with and without recovery points, instead of the floor.

@@ -1,7 +1,7 @@
 /**
  * Times `lockstep plan` on a distant source with many topics.
  *
- * `npm run bench:plan -- [--topics 5000] [--groups 1000] [--rtt MS] [--runs N]`
+ * `npm run bench -- plan [--topics 5000] [--groups 1000] [--rtt MS] [--runs N]`
  */
 import { strictEqual } from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,6 +1,6 @@
 /**
  * How fast a node with many partitions starts again, and what they cost in memory and open files:
- * `npm run bench:restart`.
+ * `npm run bench -- restart`.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'

@@ -1,6 +1,6 @@
 /**
  * How long it takes to turn many mirrors round by one command, how long nobody can write a topic meanwhile, and in how
- * much memory: `npm run bench:reverse`.
+ * much memory: `npm run bench -- reverse`.
  */
 import { loadavg } from 'node:os'
 import { parseArgs } from 'node:util'

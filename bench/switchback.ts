@@ -3,7 +3,7 @@
  * every topic on both clusters. A topic's time runs from its last acknowledged write on one to its first on the other,
  * so it includes up to two intervals of that producer.
  *
- * `npm run bench:switchback -- [--topics N] [--rtt MS] [--megabytes OF_ALL_TOPICS] [--switches reverse,cutover,...]`
+ * `npm run bench -- switchback [--topics N] [--rtt MS] [--megabytes OF_ALL_TOPICS] [--switches reverse,cutover,...]`
  */
 import { ok, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'

@@ -2,7 +2,7 @@
  * Compares joined nodes that keep only a tail with nodes that keep a full copy: the rate of the first copy, the time
  * until an empty standby is in sync, and the rate at which a broker gets a new replica.
  *
- * `npm run bench:tails -- [--megabytes 10000] [--limit MEGABYTES] [--partitions N] [--only tail|full] [--copies N]`
+ * `npm run bench -- tails [--megabytes 10000] [--limit MEGABYTES] [--partitions N] [--only tail|full] [--copies N]`
  *
  * `--copies` measures only the first copy, in so many pairs with alternating order.
  *

@@ -1,5 +1,5 @@
 /**
- * A source-initiated link against an ordinary one, both with SASL_SSL: `npm run bench:tunnel -- [--runs N] [CASE...]`.
+ * A source-initiated link against an ordinary one, both with SASL_SSL: `npm run bench -- tunnel [--runs N] [CASE...]`.
  * The cases are named in `CASES`. The source-side node shares the machine with everything else.
  */
 import { parseArgs } from 'node:util'

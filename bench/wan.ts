@@ -1,6 +1,6 @@
 /**
- * Throughput and CPU cost of a fresh node with default settings on a given line: `npm run bench:wan -- [CASE...]`.
- * The cases are named in `wan/cases.ts`. `npm run bench:cost` runs the case `loopback` beside MirrorMaker 2.
+ * Throughput and CPU cost of a fresh node with default settings on a given line: `npm run bench -- wan [CASE...]`.
+ * The cases are named in `wan/cases.ts`. `npm run bench -- cost` runs the case `loopback` beside MirrorMaker 2.
  */
 
 import { spawn, spawnSync } from 'node:child_process'

@@ -48,7 +48,7 @@ const parts: readonly ((seed: number) => string[])[] = [
   () => suite('many-partitions.suite.ts', '.'),
   () => suite('joined-many-partitions.suite.ts', '.'),
   () => suite('joined-chaos.suite.ts', '.'),
-  seed => ['test/support/simulation/run.ts', '--seeds', String(seeds), '--from', String(seed)],
+  seed => ['scripts/simulate.ts', 'engine', '--seeds', String(seeds), '--from', String(seed)],
 ]
 
 const failures: string[] = []

@@ -1,4 +1,4 @@
-/** Options and their lists of numbers, of the benchmarks that copy topics; read by bench:mirror and bench:join. */
+/** Options and their lists of numbers, of the benchmarks that copy topics; read by mirror.ts and join.ts. */
 
 /** For parseArgs. */
 export const copyOptions = {

@@ -1,4 +1,4 @@
-/** The number of nodes that live traffic needs. The costs are those of `bench:live` on a slow core, rounded up. */
+/** The number of nodes that live traffic needs. The costs are those of bench/live.ts on a slow core, rounded up. */
 import type { TopicInventory } from './scan/topic-inventory.ts'
 
 type Traffic = Pick<TopicInventory, 'recordsPerSecond' | 'bytesPerSecond' | 'partitions' | 'busyPartitions'>

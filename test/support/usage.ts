@@ -7,15 +7,40 @@ export function exitWithUsage(usage: string, problem: string): never {
   process.exit(2)
 }
 
+function exitAfterHelp(usage: string): void {
+  if (!process.argv.includes('--help')) return
+  console.log(usage)
+  process.exit(0)
+}
+
 /** Exits after `--help` or an unknown option. */
-export function parsedOrUsage<const Options extends ParseArgsOptionsConfig>(usage: string, options: Options) {
-  if (process.argv.includes('--help')) {
-    console.log(usage)
-    process.exit(0)
-  }
+export function parsedOrUsage<const Options extends ParseArgsOptionsConfig>(
+  usage: string,
+  options: Options,
+  { allowPositionals = false } = {},
+) {
+  exitAfterHelp(usage)
   try {
-    return parseArgs({ options }).values
+    const { values, positionals } = parseArgs({ options, allowPositionals })
+    return { ...values, positionals }
   } catch (error) {
     return exitWithUsage(usage, messageOf(error))
   }
+}
+
+export const integerOrUsage = (usage: string, flag: string, text: string, min = 1): number =>
+  /^\d{1,15}$/.test(text) && Number(text) >= min
+    ? Number(text)
+    : exitWithUsage(usage, `${flag} must be an integer of at least ${min}, not "${text}"`)
+
+/** Removes the first argument, which must be one of `names`. */
+export function takeName<const Name extends string>(usage: string, names: readonly Name[]): Name {
+  const given = process.argv[2]
+  const name = names.find(each => each === given)
+  if (name === undefined) {
+    exitAfterHelp(usage)
+    exitWithUsage(usage, given === undefined ? 'NAME is missing' : `"${given}" is not one of the names`)
+  }
+  process.argv.splice(2, 1)
+  return name
 }

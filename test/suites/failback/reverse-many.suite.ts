@@ -1,4 +1,4 @@
-/** Fifty topics change roles by one command and back; `npm run bench:reverse` does five hundred. */
+/** Fifty topics change roles by one command and back; `npm run bench -- reverse` does five hundred. */
 import { ok, strictEqual } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { ManyReversed } from '../../support/scenarios/many-reversed.ts'

@@ -4,8 +4,7 @@ import { test } from 'node:test'
 import { simulateClient } from '../../support/simulation/client/simulate-client.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
-testHistories('applications see an exact mirror or a failure with a cause, and every action ends', 'simulate:client', {
-  count: 20,
+testHistories('applications see an exact mirror or a failure with a cause, and every action ends', 'client', {
   kept: [
     1008, 3031, 3337, 10412, 100000039, 100000043, 100000062, 100001094, 100001263, 100002069, 100002077, 100002763,
     100002944, 400001192, 400001657, 400002098, 400002367, 400004051, 400005011, 471837527, 737678532, 1, 2, 7, 18, 23,
@@ -43,8 +42,7 @@ test('a seed gives the same history every time', async () => {
   deepEqual(await simulateClient(14), await simulateClient(14))
 })
 
-testHistories('two sites switch back and forth, and lose no record that is not exported', 'simulate:failback', {
-  count: 2,
+testHistories('two sites switch back and forth, and lose no record that is not exported', 'failback', {
   kept: [820_002_001],
   exercises: ['records', 'promote', 'HEALTHY reports'],
 })

@@ -4,8 +4,7 @@ import { test } from 'node:test'
 import { cutsSimulator } from '../../support/simulation/cuts/simulate-cuts.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
-testHistories('applications that restart at a cut count every input exactly once', 'simulate:cuts', {
-  count: 12,
+testHistories('applications that restart at a cut count every input exactly once', 'cuts', {
   // These reach every count below, whatever the new seeds do. Seed 9 has no set, and seed 14 falls back.
   kept: [1, 9, 14],
   exercises: [
@@ -23,5 +22,5 @@ testHistories('applications that restart at a cut count every input exactly once
 })
 
 test('a seed gives the same history every time', async () => {
-  deepEqual(await cutsSimulator.run(4), await cutsSimulator.run(4))
+  deepEqual(await cutsSimulator(4), await cutsSimulator(4))
 })

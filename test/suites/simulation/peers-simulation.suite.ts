@@ -9,9 +9,8 @@ import { simulatePeers } from '../../support/simulation/peers/simulate-peers.ts'
 
 testHistories(
   'two clusters return to one writer and its mirror, lose nothing silently, and no group skips a record',
-  'simulate:peers',
+  'peers',
   {
-    count: 25,
     kept: [700_000_876],
     exercises: ['divergences', 'restores', 'acknowledged', 'consumed'],
   },

@@ -5,8 +5,7 @@ import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
 import { simulate } from '../../support/simulation/simulate.ts'
 
-testHistories('every rule holds in new random histories', 'simulate', {
-  count: 75,
+testHistories('every rule holds in random histories', 'engine', {
   kept: [
     103, 115, 4_564_984, 48_141_207, 100_000_015, 100_000_186, 100_000_225, 200_001_200, 287_299_827, 308_162_316,
     500_000_164, 500_000_527, 700_000_888, 710_001_153, 710_004_583, 710_010_763, 732_494_049, 744_672_591, 820_000_165,

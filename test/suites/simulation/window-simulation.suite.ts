@@ -4,8 +4,7 @@ import { test } from 'node:test'
 import { testHistories } from '../../support/simulation/histories.ts'
 import { simulateWindow } from '../../support/simulation/retry-window/simulate-window.ts'
 
-testHistories('a partition stays on the nodes as long as a producer can retry, and no longer', 'simulate:window', {
-  count: 40,
+testHistories('a partition stays on the nodes as long as a producer can retry, and no longer', 'window', {
   // Seed 2 has the rare deletion of the link.
   kept: [1, 2, 20],
   exercises: ['fiveBatches', 'newEpochs', 'brokerLeaders', 'expiredWindows', 'deletedLinks', 'unreachableLeaders'],

@@ -1,4 +1,4 @@
-/** Mirrors of a real Kafka behind a thin or long line make progress and stay exact. Speed is left to `bench:wan`. */
+/** Mirrors of a real Kafka behind a thin or long line make progress and stay exact. Speed is left to bench/wan.ts. */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'

@@ -1,4 +1,4 @@
-// admin-batch: AdminClient calls for thousands of topics in large requests. They are the floor of bench:operations.
+// admin-batch: AdminClient calls for thousands of topics in large requests. They are the floor of bench/operations.ts.
 package lockstep;
 
 import com.fasterxml.jackson.databind.JsonNode;

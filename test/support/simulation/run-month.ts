@@ -1,7 +1,7 @@
 /**
- * `npm run simulate:month`: a virtual month under light load, in which groups, producers, topics, ACLs and leader epochs
- * come and go. What the node keeps must level off. The clock runs for some seconds of every third hour, and skips the
- * rest.
+ * `npm run simulate -- month`: a virtual month under light load, in which groups, producers, topics, ACLs and leader
+ * epochs come and go. What the node keeps must level off. The clock runs for some seconds of every third hour, and
+ * skips the rest.
  */
 import { mirrorRequest } from '../../../src/link/fakes/engine-fixture.ts'
 import type { StateRecord } from '../../../src/link/ports/index.ts'

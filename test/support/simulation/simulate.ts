@@ -51,7 +51,7 @@ export async function simulate(seed: number): Promise<SimulationReport> {
   return { counts: { ...fixture.counts, incarnations: fixture.nodes.incarnations }, trace: fixture.trace }
 }
 
-export const engineSimulator: Simulator = { script: 'simulate', run: async seed => (await simulate(seed)).counts }
+export const engineSimulator: Simulator = async seed => (await simulate(seed)).counts
 
 async function run(fixture: SimulationFixture, promises: Promises, checks: Checks): Promise<void> {
   for (const name of sourceTopicNames) if (fixture.random() < 0.8) fixture.createSourceTopic(name)

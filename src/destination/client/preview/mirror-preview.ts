@@ -26,7 +26,7 @@ export interface FillAbilities {
   readonly markersPerSecond: number
 }
 
-/** The order of magnitude on Kafka 4.3 with one replica. `npm run bench:client` measures the rates. */
+/** The order of magnitude on Kafka 4.3 with one replica. `npm run bench -- client` measures the rates. */
 const FILLER_BYTES = 1.39
 const FILLERS_PER_CORE_SECOND = 10_000_000
 const MARKER_BYTES = 78

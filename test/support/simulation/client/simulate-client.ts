@@ -32,10 +32,7 @@ export function simulateClient(seed: number): Promise<Outcome> {
   return runHistory(seed, create, site => new History(site).run())
 }
 
-export const clientSimulator: Simulator = {
-  script: 'simulate:client',
-  run: async seed => (await simulateClient(seed)).counts,
-}
+export const clientSimulator: Simulator = async seed => (await simulateClient(seed)).counts
 
 class History {
   readonly #site: Site

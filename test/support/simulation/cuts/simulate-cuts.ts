@@ -6,16 +6,13 @@ import { FinderHistory } from './finder-history.ts'
 
 const FINDER_HISTORIES = 3
 
-export const cutsSimulator: Simulator = {
-  script: 'simulate:cuts',
-  async run(seed) {
-    const counts: Record<string, number> = {}
-    const count = (name: string): void => {
-      counts[name] = (counts[name] ?? 0) + 1
-    }
-    const random = seededRandom(seed)
-    for (let history = 0; history < FINDER_HISTORIES; history++) new FinderHistory(random, count).run()
-    await new EngineHistory(seededRandom(seed), count).run()
-    return counts
-  },
+export const cutsSimulator: Simulator = async seed => {
+  const counts: Record<string, number> = {}
+  const count = (name: string): void => {
+    counts[name] = (counts[name] ?? 0) + 1
+  }
+  const random = seededRandom(seed)
+  for (let history = 0; history < FINDER_HISTORIES; history++) new FinderHistory(random, count).run()
+  await new EngineHistory(seededRandom(seed), count).run()
+  return counts
 }

@@ -70,10 +70,7 @@ async function groupsAtRest({ fixture, groups }: PeersRun): Promise<void> {
   equal(groups.snapshot(), before, 'offsets of groups swing')
 }
 
-export const peersSimulator: Simulator = {
-  script: 'simulate:peers',
-  run: async seed => {
-    const { divergences, restores, acknowledged, consumed } = await simulatePeers(seed)
-    return { divergences, restores, acknowledged, consumed }
-  },
+export const peersSimulator: Simulator = async seed => {
+  const { divergences, restores, acknowledged, consumed } = await simulatePeers(seed)
+  return { divergences, restores, acknowledged, consumed }
 }

@@ -28,10 +28,7 @@ export async function simulateWindow(seed: number): Promise<SimulationReport> {
   return { counts: fixture.counts, trace: fixture.trace }
 }
 
-export const windowSimulator: Simulator = {
-  script: 'simulate:window',
-  run: async seed => (await simulateWindow(seed)).counts,
-}
+export const windowSimulator: Simulator = async seed => (await simulateWindow(seed)).counts
 
 class History {
   readonly #fixture: SimulationFixture

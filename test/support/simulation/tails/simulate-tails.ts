@@ -33,10 +33,7 @@ export async function simulateTails(seed: number): Promise<Pick<Site, 'trace' | 
   return { trace: site.trace, counts: site.counts }
 }
 
-export const tailsSimulator: Simulator = {
-  script: 'simulate:tails',
-  run: async seed => (await simulateTails(seed)).counts,
-}
+export const tailsSimulator: Simulator = async seed => (await simulateTails(seed)).counts
 
 class History {
   readonly #site: Site

@@ -24,10 +24,7 @@ export function simulateFailback(seed: number): Promise<Outcome> {
   return runHistory(seed, create, sites => new History(sites).run())
 }
 
-export const failbackSimulator: Simulator = {
-  script: 'simulate:failback',
-  run: async seed => (await simulateFailback(seed)).counts,
-}
+export const failbackSimulator: Simulator = async seed => (await simulateFailback(seed)).counts
 
 class History {
   readonly #sites: Sites

@@ -1,5 +1,5 @@
 /**
- * What other partitions keep of their rate while the disk hangs under one: `node bench/stalled-partition.ts [seconds]`
+ * What other partitions keep of their rate while the disk hangs under one: `npm run bench -- stalled [seconds]`
  * (default 60). Broker, listener and clients run in this process; files are in memory, so that only the stall differs.
  */
 import { TestNode } from '../src/broker/fakes/test-node.ts'

@@ -1,5 +1,0 @@
-/** `npm run simulate` */
-import { runCommand } from './histories.ts'
-import { engineSimulator } from './simulate.ts'
-
-await runCommand(engineSimulator)
