@@ -1,21 +1,15 @@
-/** The plan of the test runner, its record of times, and its pool of suites. */
-import { deepStrictEqual, match, ok, strictEqual, throws } from 'node:assert/strict'
+/** The test runner: its plan, its jobs, its pool of suites, the long run and the exploration. */
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { test } from 'node:test'
+import { dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import {
-  CHANGED_SECONDS_MAX,
-  changedFiles,
-  suitesOfChange,
-  WATCHED_PATHS,
-  watchedPathsOf,
-} from '../support/runner/changed-suites.ts'
+import { explore, propertyFiles, runWithSeed } from '../support/runner/exploration.ts'
 import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
-import { newSeed, openLongRun } from '../support/runner/long-run.ts'
-import { runStageProcess } from '../support/runner/stage-process.ts'
+import { runJob } from '../support/runner/job.ts'
+import { unitFiles, unitJob, unitJobs } from '../support/runner/jobs.ts'
 import {
   allSuites,
   EVERY_COMMIT,
@@ -24,76 +18,70 @@ import {
   longestFirst,
   SHORT_FORMS,
   shortFormOf,
-  totalSeconds,
   WITHOUT_KAFKA,
 } from '../support/runner/suite-plan.ts'
 import { runPool } from '../support/runner/suite-pool.ts'
 import { durationLine, secondsIn, secondsOf } from '../support/runner/suite-seconds.ts'
 
-test('the plan names only suites and paths that exist, and each other suite watches some', () => {
-  const named = [...EVERY_COMMIT, ...Object.keys(SHORT_FORMS), ...WITHOUT_KAFKA, ...allSuites()]
-  const isMissing = (pattern: string) => globSync(pattern).length === 0
-  deepStrictEqual(named.map(fileOf).filter(isMissing), [])
-  deepStrictEqual(
-    Object.values(WATCHED_PATHS)
-      .flat()
-      .map(path => `${path}*`)
-      .filter(isMissing),
-    [],
-  )
-  deepStrictEqual(
-    allSuites().filter(name => !EVERY_COMMIT.includes(name) && watchedPathsOf(name).length === 0),
-    [],
-  )
-})
-
-test('a change selects the suites of its folders, its own suite first, within the time limit', () => {
-  const namesFor = (...files: string[]) => suitesOfChange(files).chosen.map(labelOf).sort()
-  deepStrictEqual(namesFor('docs/sync.md', 'src/tunnel/frames.test.ts'), [])
-  deepStrictEqual(namesFor('src/tunnel/frames.ts'), [
-    'sources/tunnel',
-    'sources/tunnel-firewall',
-    'sources/tunnel-joined',
-  ])
-  const { chosen, postponed } = suitesOfChange(['src/replica/replica.ts', fileOf('failover/migration')])
-  strictEqual(chosen[0]?.name, 'failover/migration')
-  ok(totalSeconds(chosen.map(labelOf)) <= CHANGED_SECONDS_MAX && postponed.length > 0)
-  throws(() => changedFiles('no-such-commit'), /--since must name a commit/)
-})
-
-test('every source file is watched by a suite outside the fixed set', () => {
-  const others = allSuites().filter(name => !EVERY_COMMIT.includes(name))
-  const watched = [...new Set(others.flatMap(watchedPathsOf))]
-  deepStrictEqual(
-    globSync('src/**/*.ts').filter(file => !watched.some(path => file.startsWith(path))),
-    [],
-  )
-})
-
-test('a support file selects the suites that import it, unless a suite of every commit does', () => {
-  const namesFor = (file: string) => suitesOfChange([file]).chosen.map(labelOf)
-  deepStrictEqual(namesFor('test/support/security/kdc.ts'), ['sources/kerberos'])
-  deepStrictEqual(namesFor('test/support/admin-calls/AdminCalls.java'), ['conformance/admin-calls'])
-  deepStrictEqual(namesFor('test/support/eventually.ts'), [])
-})
-
-test('an edited suite runs in full', () => {
-  for (const name of ['failover/migration', 'joined/joined-outages'])
-    deepStrictEqual(suitesOfChange([fileOf(name)]).chosen, [{ name }])
-})
-
-test('a long run resumes with its seed and its passed suites, and only on the same code', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-long-'))
+function scratchProject(t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-runner-'))
   t.after(() => rmSync(folder, { recursive: true }))
-  const open = (code: string, resumes: boolean) =>
-    openLongRun(join(folder, 'run.json'), { code, seed: newSeed(), resumes })
-  throws(() => open('a', true), /No long run has begun/)
-  const first = open('a', false)
-  first.onPassed('sync/schemas')
-  const resumed = open('a', true)
-  deepStrictEqual([resumed.seed, resumed.passed], [first.seed, ['sync/schemas']])
-  throws(() => open('b', true), /No long run has begun on this code/)
-  deepStrictEqual(open('a', false).passed, [])
+  const write = (name: string, text: string) => {
+    const file = join(folder, name)
+    mkdirSync(dirname(file), { recursive: true })
+    writeFileSync(file, text)
+    return file
+  }
+  write('package.json', '{"type":"module"}')
+  const writeTests = (name: string, body: string) => write(name, `import { describe, test } from 'node:test'\n${body}`)
+  return { folder, write, writeTests }
+}
+
+test('the plan names only suites that exist, and short forms only for CI', () => {
+  const suites = allSuites()
+  deepStrictEqual(
+    [...EVERY_COMMIT, ...WITHOUT_KAFKA].filter(name => !suites.includes(name)),
+    [],
+  )
+  deepStrictEqual(
+    Object.keys(SHORT_FORMS).filter(name => !EVERY_COMMIT.includes(name)),
+    [],
+  )
+})
+
+test('every test file belongs to one shard or is a suite of the long run', () => {
+  const sharded = unitJobs(unitFiles()).flatMap(({ args }) => args.filter(arg => arg.endsWith('.test.ts')))
+  deepStrictEqual(
+    [...sharded, ...new Set(allSuites().map(fileOf))].sort(),
+    globSync('{src,test,scripts,bench}/**/*.{test,suite}.{ts,tsx}').sort(),
+  )
+})
+
+test('CI runs a suite of every subject', () => {
+  deepStrictEqual(new Set(EVERY_COMMIT.map(dirname)), new Set(allSuites().map(dirname)))
+})
+
+test('a long run resumes after a fix with the suites that have failed or skipped a test', t => {
+  const { folder, write, writeTests } = scratchProject(t)
+  const names = ['sync/schemas', 'sync/acl-cidr', 'sync/acl-sync'] as const
+  const resume = () =>
+    spawnSync(process.execPath, [join(import.meta.dirname, '../../scripts/test.ts'), '--long', '--resume', ...names], {
+      cwd: folder,
+      encoding: 'utf8',
+    })
+  match(resume().stderr, /no long run has begun/)
+  write('.cache/long-run.txt', 'sync/auto-create abc1234\n')
+  writeTests(fileOf(names[0]), "test('works', () => {})")
+  writeTests(fileOf(names[1]), "test('works', () => {}); test('breaks', () => { throw new Error('the cause') })")
+  writeTests(fileOf(names[2]), "describe('needs a tool', { skip: 'no tool' }, () => {})")
+  const first = resume()
+  strictEqual(first.status, 1)
+  match(first.stdout, /the cause.*\n2 of \d+ suites.*\n2 passed, 2 failed, 0 skipped\n$/s)
+  doesNotMatch(first.stdout, /works/)
+  for (const name of names) writeTests(fileOf(name), "test('works', () => {})")
+  const second = resume()
+  strictEqual(second.status, 0)
+  match(second.stdout, /\n4 of \d+ suites.* 1 on abc1234\n.*\n2 passed, 0 failed, 0 skipped\n$/s)
 })
 
 test('the cells of a guarantee are read from its row, and from the tags of a test', () => {
@@ -157,57 +145,62 @@ test('the pool adds one of the permitted suites, and only after it has found a c
   await pool
 })
 
-test('beside other work, the pool runs one suite at a time, and those without Kafka first', async () => {
-  const running = new Map<string, () => void>()
-  const other = Promise.withResolvers<void>()
-  const pool = runPool([...'ABx'], {
-    concurrency: 2,
-    beside: other.promise,
-    mayBeExtra: suite => suite === 'x',
-    run: suite => new Promise(resolve => running.set(suite, resolve)),
-    hasIdleCore: async () => true,
+test('a job counts its passed, failed and skipped tests', async t => {
+  const { folder, writeTests } = scratchProject(t)
+  const body = "test('one', () => {}); test('two', { skip: 'no tool' }); test('three', t => t.assert.fail())"
+  const result = await runJob(unitJob('job', [writeTests('one.test.js', body)]), folder)
+  deepStrictEqual([result.passed, result.failed, result.skipped, result.passedNames], [1, 1, 1, ['one']])
+})
+
+for (const [what, statement, printed] of [
+  ['a rejection that belongs to no test', "void Promise.reject(new Error('stray'))", /stray/],
+  ['a crash', "process.kill(process.pid, 'SIGKILL')", /job ended with SIGKILL/],
+  ['an exit in the middle of the tests', 'process.exit(0)', /job reported no test/],
+] as const)
+  test(`${what} fails a job`, async t => {
+    const { folder, writeTests } = scratchProject(t)
+    const body = `test('one', async () => { await null; ${statement}; await new Promise(setImmediate) })`
+    const { failed, output } = await runJob(unitJob('job', [writeTests('one.test.js', body)]), folder)
+    strictEqual(failed, 1)
+    match(output, printed)
   })
-  for (const [step, started] of [
-    [() => {}, 'x'],
-    [() => running.get('x')?.(), 'xA'],
-    [other.resolve, 'xAB'],
-  ] as const) {
-    step()
-    await turn()
-    strictEqual([...running.keys()].join(''), started)
-  }
-  for (const end of running.values()) end()
-  await pool
+
+test('a job that hangs is ended and fails', async t => {
+  const job = { label: 'job', args: ['-e', 'for (;;);'], timeoutMs: 100 }
+  const { failed, output } = await runJob(job, scratchProject(t).folder)
+  strictEqual(failed, 1)
+  match(output, /job did not end in 0.1 s/)
 })
 
-test("a stage's process adds its counts, and counts as a failure if it ends without a summary", async () => {
-  const lines = '✔ one (1.5ms)\n✔ two (1ms) # unfinished\n✖ three (2ms)\n'
-  const summary = `${lines}ℹ tests 3\nℹ pass 2\nℹ fail 1\nℹ duration_ms 5\n`
-  const failed = await runStageProcess(['-e', `process.stdout.write(${JSON.stringify(summary)}); process.exitCode = 1`])
-  deepStrictEqual(
-    [failed.output, failed.counts['tests'], failed.counts['passed'], failed.counts['failed']],
-    [lines, 3, 2, 1],
+test('an exploration shares its time evenly, runs everything once, and continues after a failure', async () => {
+  const exploreFor = async (durationMs: number) => {
+    let [timeMs, seed, turns] = [0, 0, '']
+    const taking = (name: string, turnMs: number) => ({
+      name,
+      async run(given: number) {
+        timeMs += turnMs
+        turns += name
+        return given === 2 ? { passed: 0, failure: { text: 'broken', replay: `${name} ${given}` } } : { passed: 1 }
+      },
+    })
+    const options = { durationMs, concurrency: 1, nowMs: () => timeMs, newSeed: () => ++seed, print: () => {} }
+    return { ...(await explore([taking('A', 30), taking('b', 10)], options)), turns }
+  }
+  deepStrictEqual(await exploreFor(1), { passed: 1, replays: ['b 2'], turns: 'Ab' })
+  deepStrictEqual(await exploreFor(100), { passed: 5, replays: ['b 2'], turns: 'AbbbAb' })
+})
+
+test('an explored seed reaches fast-check, and the replay command names the failed file', async t => {
+  const { writeTests } = scratchProject(t)
+  const failing = writeTests(
+    'failing.test.js',
+    `import { fc } from '${import.meta.resolve('../../src/core/fakes/fast-check.ts')}'
+    test('never', () => fc.assert(fc.property(fc.nat(), () => false)))`,
   )
-  deepStrictEqual(failed.passed, ['one'])
-  const crashed = await runStageProcess(['-e', "process.kill(process.pid, 'SIGKILL')"])
-  deepStrictEqual([crashed.counts['tests'], crashed.counts['failed']], [0, 1])
-})
-
-test('an unhandled rejection fails a shard of the unit tests, although it belongs to no test', async t => {
-  const cwd = mkdtempSync(join(tmpdir(), 'lockstep-shard-'))
-  t.after(() => rmSync(cwd, { recursive: true, force: true }))
-  mkdirSync(join(cwd, 'src'))
-  const runWith = (statement: string) => {
-    const body = `await null; ${statement}; await new Promise(resolve => setTimeout(resolve, 20))`
-    writeFileSync(
-      join(cwd, 'src/one.test.ts'),
-      `import { test } from 'node:test'\ntest('one', async () => { ${body} })`,
-    )
-    const preload = `--import=${import.meta.resolve('../support/runner/untracked-promises.ts')}`
-    const args = [preload, join(import.meta.dirname, '../../scripts/test.ts'), '--only=unit', '--shard=0']
-    return spawnSync(process.execPath, args, { cwd, encoding: 'utf8', env: { PATH: process.env['PATH'] } })
-  }
-  const [control, failing] = [runWith(''), runWith("void Promise.reject(new Error('stray'))")]
-  deepStrictEqual([control.status, failing.status], [0, 1])
-  match(failing.stdout, /stray/)
+  const files = [writeTests('passing.test.js', "test('always', () => {})"), failing]
+  const { failure } = await runWithSeed(unitJob('example', files), files, 77)
+  match(failure?.text ?? '', /seed: 77,/)
+  strictEqual(failure?.replay, `LOCKSTEP_SEED=77 npm test -- ${failing}`)
+  const explored = propertyFiles()
+  for (const file of ['src/core/values.test.ts', 'src/log/partition-log.property.test.ts']) ok(explored.includes(file))
 })

@@ -3,7 +3,7 @@
  * In place of a kubelet, a loop reports each admitted pod as ready, or as succeeded if it belongs to a Job.
  */
 import { ok } from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,7 +12,8 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import { repositoryRoot } from '../cache.ts'
+import { promisify } from 'node:util'
+import { cached, repositoryRoot } from '../cache.ts'
 import { type RunningProcess, startProcess } from '../child-process.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-port.ts'
@@ -24,17 +25,33 @@ interface PendingPod {
 }
 
 const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl', 'helm']
-const INSTALL =
-  'micromamba create -y -p "$PWD/.cache/kubernetes" -c conda-forge ' +
-  'kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4.2.0 etcd'
+const PACKAGES = ['kubernetes-server=1.34', 'kubernetes-client=1.34', 'kubernetes-helm=4.2.0', 'etcd']
 const PATH = [join(repositoryRoot, '.cache/kubernetes/bin'), process.env['PATH']].join(delimiter)
 const CONTROLLERS = ['statefulset', 'job', 'serviceaccount', 'garbagecollector']
 
+const isInstalled = (name: string): boolean =>
+  spawnSync('/bin/sh', ['-c', `command -v ${name}`], { env: { PATH } }).status === 0
+
+function missingPrograms(): string | false {
+  const missing = PROGRAMS.filter(name => !isInstalled(name))
+  return (
+    missing.length > 0 &&
+    !isInstalled('micromamba') &&
+    `cannot find ${missing.join(', ')}, nor micromamba to install them`
+  )
+}
+
 /** For the `skip` option of a test. */
-export function skipWithoutKubernetes(): string | false {
-  if (requireEverything) return false
-  const missing = PROGRAMS.filter(name => spawnSync('/bin/sh', ['-c', `command -v ${name}`], { env: { PATH } }).status)
-  return missing.length > 0 && `cannot find ${missing.join(', ')}. Install them with: ${INSTALL}`
+export const skipWithoutKubernetes = (): string | false => !requireEverything && missingPrograms()
+
+async function installPrograms(): Promise<void> {
+  if (PROGRAMS.every(isInstalled)) return
+  const missing = missingPrograms()
+  if (missing) throw new Error(missing)
+  const install = async (folder: string): Promise<void> => {
+    await promisify(execFile)('micromamba', ['create', '-q', '-y', '-p', folder, '-c', 'conda-forge', ...PACKAGES])
+  }
+  await cached('kubernetes', install, { relocatable: false })
 }
 
 export class ControlPlane {
@@ -49,6 +66,7 @@ export class ControlPlane {
 
   /** Call `close` even if this fails. */
   async start(): Promise<void> {
+    await installPrograms()
     const [port, ...etcdPorts] = await freePorts(3)
     const [clients, peers] = etcdPorts.map(each => `http://127.0.0.1:${each}`)
     this.#url = `https://127.0.0.1:${port}`

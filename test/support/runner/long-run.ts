@@ -1,39 +1,44 @@
-/** The seed and the passed suites of a long run, so that `--resume` can continue it. Used by scripts/test.ts. */
-import { createHash, randomInt, randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+/** The suites that have passed in a long run, so that `--resume` can continue it after a fix. */
+import { spawnSync } from 'node:child_process'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { git, untrackedFiles } from './changed-suites.ts'
 
-export interface LongRun {
-  readonly seed: string
-  readonly passed: readonly string[]
-  onPassed(name: string): void
-}
+/** The file has one line for each suite: its name, and the commit on which it has passed. */
+export class LongRun {
+  readonly #file: string
 
-/** Identifies the code under test, with its uncommitted changes. Outside a repository, no two runs have the same. */
-export function codeVersion(): string {
-  const hash = createHash('sha256').update(`${git('rev-parse', 'HEAD^{tree}') ?? randomUUID()} ${git('diff', 'HEAD')}`)
-  for (const file of untrackedFiles()) hash.update(`${file} ${git('hash-object', '--', file)}`)
-  return hash.digest('hex')
-}
+  constructor(file: string) {
+    this.#file = file
+  }
 
-export const newSeed = (): string => String(randomInt(2 ** 30))
+  get hasBegun(): boolean {
+    return existsSync(this.#file)
+  }
 
-/** Throws if there is nothing to resume. A suite that has passed on other code proves nothing about this one. */
-export function openLongRun(file: string, of: { code: string; seed: string; resumes: boolean }): LongRun {
-  const { code, resumes } = of
-  const earlier = resumes && existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
-  if (resumes && earlier?.code !== code) throw new Error('No long run has begun on this code. Omit --resume.')
-  const { seed = of.seed, passed = [] }: { seed?: string; passed?: string[] } = earlier ?? {}
-  const save = (): void => writeFileSync(file, JSON.stringify({ code, seed, passed }))
-  mkdirSync(dirname(file), { recursive: true })
-  save()
-  return {
-    seed,
-    passed,
-    onPassed: name => {
-      passed.push(name)
-      save()
-    },
+  begin(): void {
+    mkdirSync(dirname(this.#file), { recursive: true })
+    writeFileSync(this.#file, '')
+  }
+
+  addPassed(suite: string, commit: string): void {
+    appendFileSync(this.#file, `${suite} ${commit}\n`)
+  }
+
+  /** The commit of each passed suite. */
+  passed(): Map<string, string> {
+    const lines = readFileSync(this.#file, 'utf8').matchAll(/^(\S+) (\S+)$/gm)
+    return new Map(Array.from(lines, ([, suite = '', commit = '']) => [suite, commit]))
+  }
+
+  /** Names the commits, because a suite that has passed before a fix says nothing about that fix. */
+  summary(suites: readonly string[]): string {
+    const passed = this.passed()
+    const commits = suites.flatMap(suite => passed.get(suite) ?? [])
+    const counts = Array.from(Map.groupBy(commits, String), ([commit, { length }]) => `\n  ${length} on ${commit}`)
+    const next = commits.length < suites.length ? '\nContinue with: npm run test:long -- --resume' : ''
+    return `${commits.length} of ${suites.length} suites of the long run have passed${counts.join('')}${next}`
   }
 }
+
+export const currentCommit = (): string =>
+  spawnSync('git', ['describe', '--always', '--dirty'], { encoding: 'utf8' }).stdout?.trim() || 'unknown'

@@ -18,27 +18,29 @@ export interface PlannedSuite {
   readonly short?: ShortForm
 }
 
-/** The end-to-end suites of a plain `npm test`. They need nothing but Node. */
-export const QUICK_SET: readonly string[] = [
-  'distribution/documents',
-  'failback/restore',
-  'interfaces/command-results',
-  'interfaces/cutover-command',
-  'interfaces/rest-contract-plain',
-]
+/** The end-to-end run of a plain `npm test`. It needs nothing but Node. */
+export const QUICK_SET: readonly string[] = ['interfaces/cutover-command']
+
+export const isSweep = (file: string): boolean => /crashes\.test\.ts$/.test(file)
 
 /** The suites that check every guarantee and both promises to users of a release. CI runs them for every commit. */
 export const EVERY_COMMIT: readonly string[] = [
   ...QUICK_SET,
+  'broker/protocol-java',
   'client/client-differential',
   'client/client-mode',
   'client/client-stops',
   'client/refused-configs',
+  'conformance/admin-tools',
+  'conformance/transactions-parity',
+  'degraded/matrix-sample',
+  'distribution/documents',
   'distribution/package',
   'distribution/plan',
   'distribution/upgrade',
   'failback/client-switchback',
   'failback/joined-restore',
+  'failback/restore',
   'failback/reverse',
   'failover/consistency-hazards',
   'failover/cutover',
@@ -48,8 +50,11 @@ export const EVERY_COMMIT: readonly string[] = [
   'failover/joined-failover',
   'failover/joined-refused-configs',
   'failover/other-administrators',
+  'failover/promote+kafka-3',
   'failover/recovery-events',
   'failover/recovery-points',
+  'interfaces/command-results',
+  'interfaces/rest-contract-plain',
   'joined/forwarding',
   'joined/joined-chaos',
   'joined/joined-damage',
@@ -70,6 +75,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'simulation/simulation',
   'simulation/tails-simulation',
   'simulation/window-simulation',
+  'sources/source-kafka',
   'storage/faults',
   'sync/acl-stopped-mirrors',
   'sync/topic-config-values',
@@ -77,32 +83,20 @@ export const EVERY_COMMIT: readonly string[] = [
 ]
 
 export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
-  'broker/broker-crashes': { env: { LOCKSTEP_ROUNDS: '3' } },
-  'client/client-chaos': { env: { LOCKSTEP_ROUNDS: '10' } },
   'client/client-differential': { env: { LOCKSTEP_ROUNDS: '6', LOCKSTEP_WITHOUT_FAULTS: '1' } },
   'client/client-mode': {
     without: /^--check accepts a principal without|records of 20 MB|a broker of the destination stops/,
   },
   'distribution/plan': { tests: /prefixed ACLs at an open source|a lost source fails over in joined mode/ },
-  'distribution/runbooks': { without: /at an open source/ },
   'distribution/upgrade': { without: /refuses its tails|after a rollback/ },
   'failback/client-switchback': { env: { LOCKSTEP_WITHOUT_FAULTS: '1' } },
-  'failback/failback': { tests: /a source is lost under load/ },
-  'failback/failback-joined': { tests: /a source is lost under load/ },
   'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
-  'failback/joined-reverse': { without: /killed at which step/ },
-  'failover/applications': { tests: /^joined mode/ },
   'failover/consistency-hazards': { tests: /a standby|^standalone: (a purge|restarts)|an unclean election/ },
   'failover/cutover': { without: /restored if their group is deleted/ },
-  'failover/degraded-handover': {
-    without: /death of the coordinator|a node and a broker are down|after the kill switch/,
-  },
   'failover/exactly-once': { env: { LOCKSTEP_ROUNDS: '4' } },
   'failover/joined-failover': {
     without: /survives a broker restart|Lockstep's own topics|a replacement node|although the Kafka leader/,
   },
-  'failover/migration': { without: /^joined: / },
-  'failover/rehearsals': { tests: /a migration of everything/ },
   'joined/forwarding': {
     without:
       /keeps an operator's under either fence|node 1002 dies|is stopped and started|is rolled back resumes|are compacted|in the retry window|with both nodes dead/,
@@ -111,28 +105,14 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
   'joined/joined-damage': { tests: /restarts at once with an empty volume|id of a Kafka broker/ },
   'joined/joined-differential': { without: /random histories/ },
-  'joined/joined-lifecycle': { without: /SIGTERM hands|a Java broker is shut down/ },
   'joined/joined-links': { without: /alerts are about|segment\.bytes|completes the eviction/ },
-  'joined/joined-many-partitions': { env: { LOCKSTEP_JOINED_PARTITIONS: '100' } },
-  'joined/joined-outages': { tests: /nodes that the brokers cannot reach|a node takes over although/ },
-  'joined/joined-peers': { without: /either node is killed/ },
-  'joined/joined-recovery': { without: /whose only node is dead/ },
-  'joined/joined-rolling': { tests: /restarted one by one/, env: { LOCKSTEP_ROUNDS: '1' } },
   'joined/joined-swarm': { env: { LOCKSTEP_SEED: '39', LOCKSTEP_ROUNDS: '18', LOCKSTEP_ONE_BROKER: '1' } },
   'joined/joined-tails': { without: /higher replication factor|without enough brokers/ },
-  'joined/mirror-joined': {
-    without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
-  },
   'mirroring/differential': { without: /^aged topics/, env: { LOCKSTEP_ROUNDS: '20' } },
   'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
   'mirroring/mirror-kafka-4': {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
-  'sources/old-sources': { tests: /Kafka 2\.1\.1/ },
-  'sources/slow-line': { without: /delete\.retention\.ms=100/ },
-  'sources/source-brokers': { env: { LOCKSTEP_ROUNDS: '1' } },
-  'sources/source-incidents': { without: /longer than every timeout/ },
-  'storage/kafka-cleaner': { without: /^Kafka 3\./ },
 }
 
 const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
@@ -203,6 +183,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'distribution/chart-rendering',
   'distribution/documents',
   'distribution/install',
+  'distribution/kubernetes',
   'distribution/package',
   'failback/remote-groups',
   'failback/restore-deleted',

@@ -13,8 +13,6 @@ export interface PoolOptions<Suite> {
   readonly concurrency: number
   readonly run: (suite: Suite) => Promise<void>
   readonly mayBeExtra: (suite: Suite) => boolean
-  /** Other work that takes a core. Until it ends, one suite runs at a time, and the possible extra ones come first. */
-  readonly beside?: Promise<unknown> | undefined
   /** Watches the machine for a while, or until `signal`. */
   readonly hasIdleCore: (signal: AbortSignal) => Promise<boolean>
 }
@@ -23,11 +21,10 @@ export interface PoolOptions<Suite> {
  * Keeps the order of the list, except that possible extra suites wait for an idle core or for the end of the others.
  */
 export async function runPool<Suite>(suites: readonly Suite[], options: PoolOptions<Suite>): Promise<void> {
-  const { concurrency, run, mayBeExtra, hasIdleCore, beside } = options
+  const { concurrency, run, mayBeExtra, hasIdleCore } = options
   const regular = suites.filter(suite => !mayBeExtra(suite))
   const extra = suites.filter(mayBeExtra)
-  let isShared = beside !== undefined
-  const next = (): Suite | undefined => (isShared ? extra.shift() : undefined) ?? regular.shift() ?? extra.shift()
+  const next = (): Suite | undefined => regular.shift() ?? extra.shift()
   const finished = new AbortController()
   const runRegular = async (): Promise<void> => {
     for (let suite = next(); suite !== undefined; suite = next()) await run(suite)
@@ -39,12 +36,7 @@ export async function runPool<Suite>(suites: readonly Suite[], options: PoolOpti
       if (suite !== undefined) await run(suite)
     }
   }
-  const runOthers = async (): Promise<void> => {
-    await beside
-    isShared = false
-    await Promise.all([...Array.from({ length: concurrency - 1 }, runRegular), runExtra()])
-  }
-  await Promise.all([runRegular(), runOthers()])
+  await Promise.all([...Array.from({ length: concurrency }, runRegular), runExtra()])
 }
 
 /** Many suites mostly wait, for sessions and timeouts of real brokers. */

@@ -1,4 +1,4 @@
-/** How long each suite is expected to take on two cores. The times only order and select suites. */
+/** How long each suite is expected to take on two cores. The times only order the suites. */
 import { readFileSync, writeFileSync } from 'node:fs'
 
 const FILE = new URL('suite-seconds.json', import.meta.url)

@@ -1,19 +1,16 @@
-/**
- * `npm run test:kubernetes`: Helm installs and upgrades the chart on a real API server that enforces the Pod Security
- * level "restricted". CI does not run it. Without its programs, it is skipped and prints the command that installs them.
- */
+/** Helm installs and upgrades the chart on a real API server that enforces the Pod Security level "restricted". */
 import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, rejects, strictEqual } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { parse } from 'yaml'
-import { CHART, parseManifests } from '../../scripts/chart/helm.ts'
-import { blocksOf } from '../support/documents/command-blocks.ts'
-import { eventually } from '../support/eventually.ts'
-import { clientValues, joinedValues, securedValues } from '../support/kubernetes/chart-values.ts'
-import { ControlPlane, skipWithoutKubernetes } from '../support/kubernetes/control-plane.ts'
-import { find, type Manifest, nodePropertyOf, type Workload } from '../support/kubernetes/manifests.ts'
-import { Namespace, type StoredObject } from '../support/kubernetes/namespace.ts'
-import { isBefore, RELEASE_NAMES, skipWithoutHistory } from '../support/upgrade/previous-release.ts'
+import { CHART, parseManifests } from '../../../scripts/chart/helm.ts'
+import { blocksOf } from '../../support/documents/command-blocks.ts'
+import { eventually } from '../../support/eventually.ts'
+import { clientValues, joinedValues, securedValues } from '../../support/kubernetes/chart-values.ts'
+import { ControlPlane, skipWithoutKubernetes } from '../../support/kubernetes/control-plane.ts'
+import { find, type Manifest, nodePropertyOf, type Workload } from '../../support/kubernetes/manifests.ts'
+import { Namespace, type StoredObject } from '../../support/kubernetes/namespace.ts'
+import { isBefore, RELEASE_NAMES, skipWithoutHistory } from '../../support/upgrade/previous-release.ts'
 
 const GIB = 2 ** 30
 const LIMIT = 'lockstep.log.local.max.bytes'
