@@ -5,8 +5,8 @@ import { cutsSimulator } from '../../support/simulation/cuts/simulate-cuts.ts'
 import { testHistories } from '../../support/simulation/histories.ts'
 
 testHistories('applications that restart at a cut count every input exactly once', 'cuts', {
-  // These reach every count below, whatever the new seeds do. Seed 9 has no set, and seed 14 falls back.
-  kept: [1, 9, 14],
+  // Seed 9 has no set, and seed 23 falls back.
+  kept: [1, 3, 4, 6, 9, 10, 14, 23],
   exercises: [
     'cuts that commit an open transaction',
     'results of kind blocked',
