@@ -1,8 +1,8 @@
 /** Runs the command line in this process against a REST server with a fake engine; tests of commands use it. */
-import { type FakeEngine, fakeContext } from '../../rest/fakes/fake-engine.ts'
-import { buildRestApplication } from '../../rest/server.ts'
+import type { FakeEngine } from '../../rest/fakes/fake-engine.ts'
 import { Program } from '../program.ts'
 import { fakeTerminal } from './fake-terminal.ts'
+import { whileServed } from './served-engine.ts'
 
 /** What an invocation did. */
 export interface Result {
@@ -15,14 +15,8 @@ export interface Result {
 /**
  * Runs `lockstep ...args` against `engine`; `answer` is typed at every prompt (which makes the terminal interactive).
  */
-export async function lockstep(engine: FakeEngine, args: string[], answer?: string, columns?: number): Promise<Result> {
-  const app = await buildRestApplication(fakeContext(engine))
-  const url = await app.listen({ port: 0, host: '127.0.0.1' })
-  try {
-    return await lockstepAt(url, args, { answer, columns })
-  } finally {
-    await app.close()
-  }
+export function lockstep(engine: FakeEngine, args: string[], answer?: string, columns?: number): Promise<Result> {
+  return whileServed(engine, url => lockstepAt(url, args, { answer, columns }))
 }
 
 /** The same against a server that runs. `columns` is the width of the screen, without which there is none. */

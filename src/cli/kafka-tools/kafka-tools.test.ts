@@ -3,9 +3,9 @@ import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/str
 import { test } from 'node:test'
 import { AdminClient } from '../../admin/admin-client.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import { FAKE_CLUSTER_ID, FakeEngine, fakeContext, fakeLink, fakeMirror } from '../../rest/fakes/fake-engine.ts'
-import { buildRestApplication } from '../../rest/server.ts'
+import { FAKE_CLUSTER_ID, FakeEngine, fakeLink, fakeMirror } from '../../rest/fakes/fake-engine.ts'
 import { fakeTerminal } from '../fakes/fake-terminal.ts'
+import { whileServed } from '../fakes/served-engine.ts'
 import { kafkaClusterLinks } from './kafka-cluster-links.ts'
 import { kafkaMirrors } from './kafka-mirrors.ts'
 import { type KafkaTool, runKafkaTool } from './kafka-tool.ts'
@@ -20,15 +20,12 @@ async function run<Flags>(tool: KafkaTool<Flags>, line: string, failure?: Error)
     fakeMirror('orders', { linkName: 'north', status: 'STOPPED' }),
     fakeMirror('clicks', { linkName: 'north', status: 'PENDING_STOPPED', stateTransitionErrors }),
   ]
-  const app = await buildRestApplication(fakeContext(engine))
   const terminal = fakeTerminal()
-  const connect = async () => ({
-    admin: new AdminClient({ url: await app.listen({ port: 0, host: '127.0.0.1' }) }),
-    clusterId: FAKE_CLUSTER_ID,
-  })
   const args = `--bootstrap-server unused:9092 ${line}`.split(' ')
-  const code = await runKafkaTool(tool, args, { terminal, version: '1', connect })
-  await app.close()
+  const code = await whileServed(engine, url => {
+    const connect = async () => ({ admin: new AdminClient({ url }), clusterId: FAKE_CLUSTER_ID })
+    return runKafkaTool(tool, args, { terminal, version: '1', connect })
+  })
   return { code, ...terminal.written, calls: engine.calls.map(call => call.arguments) }
 }
 
