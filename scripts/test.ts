@@ -10,13 +10,12 @@ import {
   runJob,
   withoutPassedTests,
 } from '../test/support/runner/job.ts'
-import { checkFiles, checkJobs, suiteJob, unitFiles, unitJobs } from '../test/support/runner/jobs.ts'
+import { checkFiles, checkJobs, suiteJob, unitFiles, unitJobs, withoutSweeps } from '../test/support/runner/jobs.ts'
 import { currentCommit, LongRun } from '../test/support/runner/long-run.ts'
 import {
   allSuites,
   EVERY_COMMIT,
   fileOf,
-  isSweep,
   labelOf,
   longestFirst,
   type PlannedSuite,
@@ -86,7 +85,7 @@ if (options.list) {
 
 const jobs: readonly (Job & { suite?: string })[] = [
   ...checkJobs(planned.checks),
-  ...unitJobs(planned.units),
+  ...unitJobs(planned.units).map(job => (isQuick ? withoutSweeps(job) : job)),
   ...suites.map(suite => ({ ...suiteJob(suite), suite: suite.name })),
 ]
 const commit = currentCommit()
@@ -117,8 +116,7 @@ process.exitCode = totals.failed > 0 ? 1 : 0
 
 /** Exits if a part selects nothing, because the run would pass without it. */
 function plannedTests(): { checks: string[]; units: string[]; suites: PlannedSuite[] } {
-  if (isQuick)
-    return { checks: [], units: unitFiles().filter(file => !isSweep(file)), suites: QUICK_SET.map(name => ({ name })) }
+  if (isQuick) return { checks: [], units: unitFiles(), suites: QUICK_SET.map(name => ({ name })) }
   const unused = new Set(parts)
   const chosen = <T>(stage: string, all: T[], matches: (item: T, part: string) => boolean): T[] => {
     if ((options.only ?? stage) !== stage) return []
@@ -158,7 +156,7 @@ async function runAndReport(job: (typeof jobs)[number]): Promise<void> {
 
 function printSummary(): void {
   console.log(`\nThe run took ${Math.round(performance.now() / 1000)} s.`)
-  if (isQuick) console.log('`npm test -- --all` adds the static checks, the sweeps and real Kafka.')
+  if (isQuick) console.log('`npm test -- --all` adds the static checks, the crash sweeps and real Kafka.')
   if (longRun) console.log(longRun.summary(allSuites()))
   for (const label of failedLabels) console.log(`✖ ${label}`)
   console.log(countsLine(totals))

@@ -116,7 +116,7 @@ const scenarios = [
 ] as const
 
 for (const { how, every, ...scenario } of scenarios)
-  test(`a transaction of generation ${scenario.generation} that is to ${scenario.committed ? 'commit' : 'abort'} is finished after a ${how} anywhere in it`, async () => {
+  test(`sweep: a transaction of generation ${scenario.generation} that is to ${scenario.committed ? 'commit' : 'abort'} is finished after a ${how} anywhere in it`, async () => {
     let at = 0
     while (await dieAt(at, scenario, how)) at += every
     ok(at >= 10, `${at} places to die`)

@@ -88,7 +88,7 @@ const changes: Record<string, (log: PartitionLog, offsets: readonly number[]) =>
 }
 
 for (const [name, change] of Object.entries(changes))
-  test(`${name} leaves a valid tail or an empty log, wherever it is interrupted`, async () => {
+  test(`sweep: ${name} leaves a valid tail or an empty log, wherever it is interrupted`, async () => {
     let interruptions = 0
     for (let isDone = false; !isDone; interruptions++)
       for (const end of ['crash', 'kill', 'error'] as const) {

@@ -239,7 +239,7 @@ test('a subject that the user may not write fails alone, and a dead registry fai
   await rejects(failures(), { failure: 'unavailable', message: /^cannot reach the source registry/ })
 })
 
-test('a new process completes a round that was interrupted at any write', async t => {
+test('sweep: a new process completes a round that was interrupted at any write', async t => {
   for (let writes = 0, isComplete = false; !isComplete; writes++) {
     const { source, destination, failures, restart } = await syncFixture(t)
     source.register('part', 'part')

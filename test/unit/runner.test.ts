@@ -9,7 +9,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { explore, propertyFiles, runWithSeed } from '../support/runner/exploration.ts'
 import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
 import { runJob } from '../support/runner/job.ts'
-import { unitFiles, unitJob, unitJobs } from '../support/runner/jobs.ts'
+import { unitFiles, unitJob, unitJobs, withoutSweeps } from '../support/runner/jobs.ts'
 import {
   allSuites,
   EVERY_COMMIT,
@@ -150,6 +150,15 @@ test('a job counts its passed, failed and skipped tests', async t => {
   const body = "test('one', () => {}); test('two', { skip: 'no tool' }); test('three', t => t.assert.fail())"
   const result = await runJob(unitJob('job', [writeTests('one.test.js', body)]), folder)
   deepStrictEqual([result.passed, result.failed, result.skipped, result.passedNames], [1, 1, 1, ['one']])
+})
+
+test('only the quick run leaves out the crash sweeps', async t => {
+  const { folder, writeTests } = scratchProject(t)
+  const job = unitJob('job', [
+    writeTests('one.test.js', "test('no sweep: one', () => {}); test('sweep: two', () => {})"),
+  ])
+  deepStrictEqual((await runJob(job, folder)).passedNames, ['no sweep: one', 'sweep: two'])
+  deepStrictEqual((await runJob(withoutSweeps(job), folder)).passedNames, ['no sweep: one'])
 })
 
 for (const [what, statement, printed] of [

@@ -131,7 +131,7 @@ test('a log that ends before its snapshot begins anew behind it', async () => {
   await again.close()
 })
 
-test('a power failure at any step of a snapshot loses nothing that was acknowledged', async () => {
+test('sweep: a power failure at any step of a snapshot loses nothing that was acknowledged', async () => {
   const steps = await stepsOf(async fs => {
     const controller = await open(fs)
     await createTopics(controller, 0, 8)

@@ -145,7 +145,7 @@ test('an ACL that two links drop at the same moment is deleted', async () => {
   await fixture.engine.stop()
 })
 
-test('a kill at any step leaves no ACL that nobody would delete', async () => {
+test('sweep: a kill at any step leaves no ACL that nobody would delete', async () => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < 4; at++) {
       const fixture = await linked(everything)

@@ -65,7 +65,7 @@ async function killedAtEachEffect(procedure: {
   return reached
 }
 
-test('a mirror creation that is killed anywhere leaves a mirror or nothing, never a writable topic', async () => {
+test('sweep: a mirror creation that is killed anywhere leaves a mirror or nothing, never a writable topic', async () => {
   const reached = await killedAtEachEffect({
     fixture: linkedFixture,
     operation: fixture => fixture.engine.createMirror('west', mirrorRequest('orders')),
@@ -95,7 +95,7 @@ test('a mirror creation that is killed anywhere leaves a mirror or nothing, neve
   )
 })
 
-test('an automatic creation that is killed anywhere is finished or begun anew by the next node, never writable', async () => {
+test('sweep: an automatic creation that is killed anywhere is finished or begun anew by the next node, never writable', async () => {
   const reached = await killedAtEachEffect({
     fixture: linkedFixture,
     operation: async fixture => {
@@ -154,7 +154,7 @@ test('a topic that somebody else wrote is never taken over by an unfinished crea
   await fixture.engine.stop()
 })
 
-test('a failover that is killed anywhere ends STOPPED after it was accepted, and mirrors on if it was not', async () => {
+test('sweep: a failover that is killed anywhere ends STOPPED after it was accepted, and mirrors on if it was not', async () => {
   const reached = await killedAtEachEffect({
     fixture: mirroringFixture,
     operation: fixture => {
@@ -167,7 +167,7 @@ test('a failover that is killed anywhere ends STOPPED after it was accepted, and
   deepEqual([...names], ['append state', 'flush', 'raise producer ids', 'append abort marker', 'hand over'])
 })
 
-test('a promote that is killed anywhere ends STOPPED with everything after it was accepted, and mirrors on if it was not', async () => {
+test('sweep: a promote that is killed anywhere ends STOPPED with everything after it was accepted, and mirrors on if it was not', async () => {
   const selection = { names: ['orders', 'payments'] }
   const promote = async (fixture: EngineFixture) => {
     await fixture.engine.alterMirrors('west', 'promote', { selection, validateOnly: false, together: true })
@@ -220,7 +220,7 @@ test('a promote that is killed anywhere ends STOPPED with everything after it wa
 })
 
 for (const action of ['failover', 'promote'] as const)
-  test(`a ${action} that is killed anywhere keeps the state of each forwarded producer, for a time`, async () => {
+  test(`sweep: a ${action} that is killed anywhere keeps the state of each forwarded producer, for a time`, async () => {
     const records = [{ timestamp: 1000n, key: null, value: null }]
     const batch = (producerId: bigint | undefined, baseSequence: number, baseOffset = 0) =>
       buildBatch({ records, baseOffset, leaderEpoch: 0, producerId: producerId ?? -1n, producerEpoch: 0, baseSequence })
@@ -315,7 +315,7 @@ async function checkFailedOverOrMirroring(fixture: EngineFixture, killedAt: stri
   }
 }
 
-test('a forced deletion of a link that is killed anywhere ends with writable topics and no link', async () => {
+test('sweep: a forced deletion of a link that is killed anywhere ends with writable topics and no link', async () => {
   await killedAtEachEffect({
     fixture: mirroringFixture,
     operation: fixture => fixture.engine.deleteLink('west', { force: true, validateOnly: false }),
@@ -366,7 +366,7 @@ async function enableSchemaSync(fixture: EngineFixture): Promise<void> {
   await fixture.settle()
 }
 
-test('a first schema sync that is killed anywhere leaves no lock that a failover cannot release', async () => {
+test('sweep: a first schema sync that is killed anywhere leaves no lock that a failover cannot release', async () => {
   const reached = await killedAtEachEffect({
     fixture: schemaFixture,
     operation: fixture => enableSchemaSync(fixture).finally(() => fixture.registries.outages.set('source', 'hangs')),
@@ -379,7 +379,7 @@ test('a first schema sync that is killed anywhere leaves no lock that a failover
   ok(reached.some(text => text.endsWith('lock subject')))
 })
 
-test('a promote that is killed anywhere stops only with the last schema, and then releases the subjects', async () => {
+test('sweep: a promote that is killed anywhere stops only with the last schema, and then releases the subjects', async () => {
   const reached = await killedAtEachEffect({
     fixture: async () => {
       const fixture = await mirroring(syncingSchemas)

@@ -96,7 +96,7 @@ test('after a repair, the link syncs a prefixed group that had committed an offs
   await fixture.stop()
 })
 
-test('a repair continues after a crash at any step, and the topic stays read-only', async () => {
+test('sweep: a repair continues after a crash at any step, and the topic stays read-only', async () => {
   for (const step of ['take over', 'export', 'truncate'])
     for (const side of ['before', 'after'] as const) {
       const { fixture, west, runAction } = await setUp()

@@ -96,7 +96,7 @@ test('a creation that a crash has interrupted ends with the fence that the link 
     }
 })
 
-test('a change in either direction completes after a crash at any side effect', async () => {
+test('sweep: a change in either direction completes after a crash at any side effect', async () => {
   for (const isOn of [true, false])
     for (const side of ['before', 'after'] as const)
       for (let at = 0, wasKilled = true; wasKilled; at++) {

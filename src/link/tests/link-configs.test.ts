@@ -151,7 +151,7 @@ test('a paused mirror grows when it is resumed', async () => {
   await fixture.engine.stop()
 })
 
-test('a growth that is killed at any effect is finished by the next node', async () => {
+test('sweep: a growth that is killed at any effect is finished by the next node', async () => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < 2; at++) {
       const { fixture } = await mirroring()

@@ -171,7 +171,7 @@ test('a failover is refused once the replacement is recorded, and a later write 
   deepEqual([idOf(fixture), east.end('orders'), east.isWritable('orders')], [topicId, 8, true])
 })
 
-test('a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
+test('sweep: a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
   const reached: string[] = []
   for (const side of ['before', 'after'] as const)
     for (let at = 0; ; at++) {

@@ -255,7 +255,7 @@ test('the time since the source was lost does not count against the limit', asyn
   equal(fixture.offsetOf(), 100)
 })
 
-test('a failover that is killed at any side effect still rewinds the group', async () => {
+test('sweep: a failover that is killed at any side effect still rewinds the group', async () => {
   for (let at = 0, isKilled = true; isKilled; at++)
     for (const side of ['before', 'after'] as const) {
       const fixture = await lagging()

@@ -50,7 +50,7 @@ test('a failover changes nothing, and reports the DENY like its dry run', async 
   await assertUnchanged()
 })
 
-test('a failover changes nothing after a crash at any side effect', async t => {
+test('sweep: a failover changes nothing after a crash at any side effect', async t => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0, wasKilled = true; wasKilled; at++) {
       const { fixture, assertUnchanged } = await released(t)

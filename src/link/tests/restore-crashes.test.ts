@@ -31,7 +31,7 @@ async function mirrored(): Promise<PeerFixture> {
   return fixture
 }
 
-test('a restore that is killed anywhere is finished, or was never begun', async () => {
+test('sweep: a restore that is killed anywhere is finished, or was never begun', async () => {
   const reached: string[] = []
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < effectsMax; at++) {
@@ -94,7 +94,7 @@ function found({ cluster, exported }: PeerCluster): bigint[] {
   return batches.flatMap(bytes => [...batchesIn(bytes)].map(({ producerId }) => producerId))
 }
 
-test('after any history of failovers, restores and crashes both are made the same, and nothing acknowledged is lost silently', async () => {
+test('sweep: after any history of failovers, restores and crashes both are made the same, and nothing acknowledged is lost silently', async () => {
   for (const seed of chosenSeeds(8)) {
     const fixture = await mirrored()
     const { east, west } = fixture

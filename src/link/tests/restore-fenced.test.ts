@@ -134,7 +134,7 @@ test('the reason of a cancelled restore has the warnings of the release', async 
   await fixture.stop()
 })
 
-test('a restore that is given up takes the fence off before the topic is writable, wherever it is killed', async () => {
+test('sweep: a restore that is given up takes the fence off before the topic is writable, wherever it is killed', async () => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < 20; at++) {
       const fixture = await diverged()

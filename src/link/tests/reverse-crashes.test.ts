@@ -11,7 +11,7 @@ import { mirroredPeers, responded, runAction, states, writable } from '../fakes/
 /** More effects than either side has in a reverse. */
 const effectsMax = 60
 
-test('a reverse that is killed anywhere at either side is driven to its end, and never are both writable', async () => {
+test('sweep: a reverse that is killed anywhere at either side is driven to its end, and never are both writable', async () => {
   const reached = new Set<string>()
   for (const name of ['east', 'west'] as const)
     for (const side of ['before', 'after'] as const)
@@ -80,7 +80,7 @@ async function step(fixture: PeerFixture, random: () => number, acknowledged: bi
   return chance < 0.85 ? `${clusterId} crashes` : 'time passes'
 }
 
-test('after any history of reverses, failovers, restores and crashes there is a way to one writer, and nothing is lost silently', async () => {
+test('sweep: after any history of reverses, failovers, restores and crashes there is a way to one writer, and nothing is lost silently', async () => {
   for (const seed of chosenSeeds(10)) {
     const fixture = await mirroredPeers()
     const { east, west } = fixture

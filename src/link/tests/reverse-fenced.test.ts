@@ -189,7 +189,7 @@ test('a restore of a source whose mirror took over without all of it keeps what 
   await fixture.stop()
 })
 
-test('killed anywhere, a reverse goes on, and never are both writable', async () => {
+test('sweep: killed anywhere, a reverse goes on, and never are both writable', async () => {
   const reached = new Set<string>()
   for (const name of ['east', 'west'] as const)
     for (const side of ['before', 'after'] as const)
@@ -227,7 +227,7 @@ test('killed anywhere, a reverse goes on, and never are both writable', async ()
     for (const side of ['before', 'after']) ok(reached.has(`east ${side}: ${effect}`), `${side} ${effect}`)
 })
 
-test('killed anywhere while it is given back, the source becomes what it was', async () => {
+test('sweep: killed anywhere while it is given back, the source becomes what it was', async () => {
   for (const copying of ['a copy is being made', undefined])
     for (const side of ['before', 'after'] as const)
       for (let at = 0; at < 20; at++) {

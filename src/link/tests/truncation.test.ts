@@ -226,7 +226,7 @@ test('while the source cannot be asked nothing is cut and nothing appended', asy
   await fixture.engine.stop()
 })
 
-test('a cut that is killed at any of its effects is done by the next node', async () => {
+test('sweep: a cut that is killed at any of its effects is done by the next node', async () => {
   for (const side of ['before', 'after'] as const)
     for (let at = 0; at < 4; at++) {
       const { fixture, source, log } = await mirroring()

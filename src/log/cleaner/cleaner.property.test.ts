@@ -220,7 +220,7 @@ async function filled(seed: number): Promise<Run> {
   return run
 }
 
-test('a crash at any file system call of a cleaning loses nothing', async () => {
+test('sweep: a crash at any file system call of a cleaning loses nothing', async () => {
   for (const how of ['kill', 'crash'] as const) {
     for (let calls = 0; ; calls += how === 'kill' ? 1 : 4) {
       const run = await filled(7)

@@ -24,7 +24,7 @@ function withStandby(t: TestContext, replicas: readonly number[]) {
   return { kafka, clock }
 }
 
-test('the standby leads, and no config stays, wherever the truncating node dies', async t => {
+test('sweep: the standby leads, and no config stays, wherever the truncating node dies', async t => {
   for (let requests = 1; requests <= 5; requests++) {
     const { kafka, clock } = withStandby(t, [1001, 1002, 1, 2])
     const { controller, hasDied } = kafka.mortalNode(1001, requests)

@@ -52,6 +52,9 @@ export function unitJobs(files: readonly string[]): Job[] {
   })
 }
 
+/** A crash sweep repeats an operation with a crash at each of its steps. Its name begins with "sweep: ". */
+export const withoutSweeps = (job: Job): Job => ({ ...job, args: ['--test-skip-pattern=^sweep: ', ...job.args] })
+
 export function suiteJob(suite: PlannedSuite): Job {
   const { tests, without, env } = suite.short ?? {}
   return {

@@ -21,8 +21,6 @@ export interface PlannedSuite {
 /** The end-to-end run of a plain `npm test`. It needs nothing but Node. */
 export const QUICK_SET: readonly string[] = ['interfaces/cutover-command']
 
-export const isSweep = (file: string): boolean => /crashes\.test\.ts$/.test(file)
-
 /** The suites that check every guarantee and both promises to users of a release. CI runs them for every commit. */
 export const EVERY_COMMIT: readonly string[] = [
   ...QUICK_SET,

@@ -208,7 +208,7 @@ for (const version of ['3.9', '4.3'] as const) {
     },
   } as const
   for (const [name, setup] of Object.entries(interrupted))
-    test(`${version}: another node completes the ${name} wherever its node dies, and no config stays`, async t => {
+    test(`sweep: ${version}: another node completes the ${name} wherever its node dies, and no config stays`, async t => {
       for (let diesAfter = 1, hasDied = true; hasDied; diesAfter++) {
         const { kafka, settle, mortal } = fixture(t, version, { ...setup, nodes: [1001, 1002, 1003], diesAfter })
         if (setup.owner === 'mirror') await alterNodeConfigs(kafka, 1002, [[DRAINING_CONFIG, 'true']])

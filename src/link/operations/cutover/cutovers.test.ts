@@ -273,7 +273,7 @@ for (const [timeoutMs, expected] of [
   [500, ['ROLLED_BACK', 'ACTIVE', new Set()]],
 ] as const)
   for (const side of ['before', 'after'] as const)
-    test(`a cutover ends as ${expected[0]} after a crash ${side} any side effect`, async () => {
+    test(`sweep: a cutover ends as ${expected[0]} after a crash ${side} any side effect`, async () => {
       for (let at = 0; ; at++) {
         const fixture = await mirroring()
         const { admin } = fixture.source
