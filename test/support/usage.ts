@@ -22,7 +22,7 @@ export function parsedOrUsage<const Options extends ParseArgsOptionsConfig>(
   exitAfterHelp(usage)
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals })
-    return { ...values, positionals }
+    return { ...values, positionals: positionals as string[] }
   } catch (error) {
     return exitWithUsage(usage, messageOf(error))
   }
