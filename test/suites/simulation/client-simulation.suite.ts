@@ -43,6 +43,20 @@ test('a seed gives the same history every time', async () => {
 })
 
 testHistories('two sites switch back and forth, and lose no record that is not exported', 'failback', {
-  kept: [820_002_001],
-  exercises: ['records', 'promote', 'HEALTHY reports'],
+  kept: [1, 3, 820_002_001],
+  exercises: [
+    'records',
+    'promote',
+    'failover',
+    'reverse-and-start-mirror',
+    'reverse-and-pause-mirror',
+    'replaced topics',
+    'exported stranded records',
+    'exported history records',
+    'refused exports',
+    'fenced transactions',
+    'markers behind a fence',
+    'interruptions',
+    'HEALTHY reports',
+  ],
 })

@@ -11,7 +11,7 @@ testHistories(
   'two clusters return to one writer and its mirror, lose nothing silently, and no group skips a record',
   'peers',
   {
-    kept: [700_000_876],
+    kept: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 700_000_876],
     exercises: ['divergences', 'restores', 'acknowledged', 'consumed'],
   },
 )
