@@ -40,6 +40,11 @@ export function overridesOf(result: GroupConfigResult): ReadonlyMap<string, stri
   return result.kind === 'configs' ? result.overrides : undefined
 }
 
+/** True if a missing permission is the only cause of a finding: no request has failed, and no override is known. */
+export function isOnlyDenied({ source, destination }: GroupConfigsOfBoth): boolean {
+  return [source, destination].every(result => result.kind === 'denied' || overridesOf(result)?.size === 0)
+}
+
 export function configDifferences(
   source: ReadonlyMap<string, string>,
   destination: ReadonlyMap<string, string>,

@@ -152,3 +152,29 @@ test('the comparison fails for configs that change the delivered records, and me
   there.overrides.set('words', { 'streams.num.standby.replicas': '1' })
   match(await compare('words'), /^WARNING words: .*stores streams.num.standby.replicas, but ignores/)
 })
+
+// The grants of 0.4.0 do not cover group configs, so every strict cutover failed after an upgrade.
+for (const side of ['source', 'cluster'] as const)
+  test(`configs that the ${side} denies fail a strict cutover only if they may matter`, async t => {
+    const { fixture, there } = await started(t)
+    there.overrides.clear()
+    commitAtSource(fixture, 'billing', { 'orders/0': 1 })
+    const report = async (): Promise<string[]> => {
+      await round(fixture)
+      await fixture.mirrorAll()
+      const checking = fixture.engine.cutovers.check('west', { selection: { pattern: '.*' }, strict: true })
+      const [{ ready, checks }] = await Promise.all([checking, fixture.clock.advance(7000)])
+      const unknown = checks.flatMap(({ findings }) => findings).filter(({ code }) => code === 'GROUP_CONFIGS_UNKNOWN')
+      return [ready ? 'ready' : 'not ready', ...unknown.map(({ status, subject }) => `${status} ${subject}`)]
+    }
+    deepEqual(await report(), ['ready'])
+    fixture[side].groupConfigs.result = { kind: 'denied' }
+    deepEqual(await report(), ['not ready', 'WARNING workers', 'INFO billing'])
+    fixture.source.shareGroups?.clear()
+    deepEqual(await report(), ['ready', 'INFO billing'])
+    fixture[side].groupConfigs.result = { kind: 'unknown', message: 'timeout' }
+    deepEqual(await report(), ['not ready', 'WARNING billing'])
+    fixture[side].groupConfigs.result = { kind: 'denied' }
+    there.overrides.set('billing', { 'consumer.session.timeout.ms': '50000' })
+    deepEqual(await report(), side === 'source' ? ['ready', 'INFO billing'] : ['not ready', 'WARNING billing'])
+  })

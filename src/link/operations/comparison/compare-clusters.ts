@@ -18,7 +18,7 @@ import { type OperationContext, requireRunning } from '../../runtime/operation-c
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
 import { accessFindings } from './read-access.ts'
-import { readGroupConfigs } from './read-group-configs.ts'
+import { type GroupConfigsQuery, readGroupConfigs } from './read-group-configs.ts'
 
 export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 
@@ -65,6 +65,7 @@ export async function groupFindings(
   context: ComparisonContext,
   { linkId, mirrors, signal }: Compared,
   { groups }: ReadingGroups,
+  options: Pick<GroupConfigsQuery, 'optionalIds'> = {},
 ): Promise<Finding[]> {
   const { runtime, source } = requireRunning(context, linkId)
   const parts = { source, destination: context.destination, signal }
@@ -72,7 +73,7 @@ export async function groupFindings(
   const groupIds = synced.map(({ groupId }) => groupId)
   const found = await Promise.all([
     compareGroups(parts, mirrors.filter(isComparable), synced),
-    readGroupConfigs({ ...parts, configs: runtime.configs, groupIds, sync: runtime.groupStates.configs }),
+    readGroupConfigs({ ...parts, ...options, configs: runtime.configs, groupIds, sync: runtime.groupStates.configs }),
   ])
   return found.flat()
 }

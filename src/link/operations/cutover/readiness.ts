@@ -285,8 +285,14 @@ const checkPendingCommits = (preview: readonly AlterMirrorRow[]): Finding[] =>
 async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
   const read = await readGroups(link)
   const { groups, problem, isUnverified } = read
+  // Offset sync needs no permission on group configs, so a strict cutover must not require one. A share group is the
+  // exception: without its configs, it could receive aborted records.
+  const optionalIds = groups.flatMap(({ groupId, isShare }) => (isShare ? [] : groupId))
   const findings = (
-    await Promise.all([groupFindings(link.comparison, link, read), checkBacklogs(link, groups, limits)])
+    await Promise.all([
+      groupFindings(link.comparison, link, read, { optionalIds }),
+      checkBacklogs(link, groups, limits),
+    ])
   ).flat()
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   if (problem)

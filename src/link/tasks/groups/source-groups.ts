@@ -5,7 +5,7 @@ import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import type { GroupOffset, SourceCluster, SourceGroupListing } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { GroupActivity } from './group-activity.ts'
-import { groupKinds } from './group-kinds.ts'
+import { groupKinds, shareGroupKind } from './group-kinds.ts'
 import { listSourceGroups } from './list-source-groups.ts'
 
 export interface GroupsQuery {
@@ -24,6 +24,7 @@ export interface ReadingGroup {
   /** Also true if the source does not report group states, as before Kafka 2.6. */
   readonly hasMembers: boolean
   readonly isSynced: boolean
+  readonly isShare: boolean
   readonly offsets: readonly GroupOffset[]
   /** The other topics in which it has offsets. */
   readonly otherTopics: readonly string[]
@@ -66,7 +67,7 @@ export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
       const otherTopics = [...new Set(all.map(({ topic }) => topic))].filter(topic => !topics.has(topic)).sort()
       const hasMembers = state !== 'Empty' && state !== 'Dead'
       const isActive = groupActivity.isCommitting(groupId) ?? hasMembers
-      return [{ groupId, isActive, hasMembers, isSynced, offsets, otherTopics }]
+      return [{ groupId, isActive, hasMembers, isSynced, isShare: kind === shareGroupKind, offsets, otherTopics }]
     })
   })
   const groups = (await Promise.all(byKind)).flat()
