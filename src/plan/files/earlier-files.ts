@@ -22,6 +22,7 @@ export const CHECKSUM_FILE = '.checksums'
 /** Of the plan's version of a file that the operator has edited. */
 export const NEW_SUFFIX = '.new'
 
+export const SINGLE_NODE_FILE = 'node.properties'
 const NODE_FILE = /^node(-\d+)?\.properties$/
 
 const NODE_MARKS = [/^rest\.users\s*=/m, /^lockstep\.secret\.key\.file\s*=.*secret\.key$/m]
@@ -59,21 +60,24 @@ export async function earlierFiles(directory: string): Promise<EarlierFiles> {
     const text = await textOf(join(directory, name))
     if (text !== undefined && marksOf(name)?.every(mark => mark.test(text))) ofPlan.set(name, text)
   }
-  // These have no comment, and an operator may write or copy one. The runbook names those that the plan wrote.
+  // An operator may write or copy one of these. The runbook or the checksums name those that the plan wrote.
   const runbook = ofPlan.get('RUNBOOK.md') ?? ''
-  for (const name of names)
-    if ((NODE_FILE.test(name) || name === 'context.json') && !runbook.includes(`/${name}`)) ofPlan.delete(name)
+  const hasCopy = ofPlan.get(CHECKSUM_FILE)?.includes(`  ${SINGLE_NODE_FILE}\n`) === true
+  const isNamed = (name: string): boolean => runbook.includes(`/${name}`) || (hasCopy && name === SINGLE_NODE_FILE)
+  for (const name of names) if ((NODE_FILE.test(name) || name === 'context.json') && !isNamed(name)) ofPlan.delete(name)
   return { ofPlan, foreign: names.filter(name => !ofPlan.has(name)) }
 }
 
 export function earlierNodes({ ofPlan }: EarlierFiles): EarlierNode[] {
   const prefix = /^\s+nodeIdPrefix: (\d+)/m.exec(ofPlan.get('values.yaml') ?? '')?.[1]
   const firstPodId = prefix === undefined ? undefined : Number(`${prefix}0`)
-  return [...ofPlan].flatMap(([name, text]) => {
+  const nodes = [...ofPlan].flatMap(([name, text]) => {
     const id = NODE_FILE.test(name) ? /^node\.id\s*=\s*(\d+)$/m.exec(text)?.[1] : undefined
     const address = /^listeners\s*=\s*\w+:\/\/([^,\s]+)/m.exec(text)?.[1] ?? ''
     return id === undefined ? [] : { id: Number(id), address, firstPodId }
   })
+  // The first node can have two files. Counted twice, it would pass its id on to two new nodes.
+  return [...new Map(nodes.map(node => [node.id, node])).values()]
 }
 
 /** Undefined for a link or a directory, which no plan writes. */

@@ -13,8 +13,9 @@ import { failbackRunbook, HALF_FILES } from './failback-runbook.ts'
 import { grantScript, type Side, sidesToGrant, uninstallScript } from './grant-script.ts'
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'
-import { nodeProperties, propertiesText, restUrlOf } from './node-properties.ts'
-import { nodeFileOf, runbook } from './runbook.ts'
+import { nodeFiles } from './node-files.ts'
+import { restUrlOf } from './node-properties.ts'
+import { runbook } from './runbook.ts'
 
 export type FormatYaml = (data: object, comment: string) => string
 
@@ -79,7 +80,7 @@ async function writeDirectory(
   const texts = Object.entries(textsOf(earlier.ofPlan.get('uninstall.sh') ?? ''))
   const planned = new Map([
     ...texts.flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
-    ...plan.nodes.map((node, index) => [nodeFileOf(plan, index), propertiesText(nodeProperties(plan, node))] as const),
+    ...nodeFiles(plan, earlier.foreign),
     ['context.json', `${JSON.stringify(context, null, 2)}\n`],
   ])
   // An operator who types --force asks for new files. One who runs grants.sh does not.

@@ -17,6 +17,7 @@ import {
   type UninstallScript,
   uninstallCommand,
 } from './grant-script.ts'
+import { nodeFileOf } from './node-files.ts'
 import { kafkaAddressOf, listenersOf, nodeProperties, restUrlOf } from './node-properties.ts'
 import { BROKER_FILE } from './plan-place.ts'
 
@@ -33,9 +34,6 @@ export interface Writing<Of extends CheckedPlan = CheckedPlan> {
   /** A command that is sent to the nodes. */
   readonly lockstep: (words: string) => string
 }
-
-export const nodeFileOf = ({ nodes }: CheckedPlan, index: number): string =>
-  nodes.length === 1 ? 'node.properties' : `node-${index + 1}.properties`
 
 export const block = (...lines: string[]): string => ['```sh', ...lines, '```'].join('\n')
 
