@@ -67,6 +67,8 @@ const IMPLY_DESCRIBE = operationsOf('READ', 'WRITE', 'DELETE', 'ALTER')
 const UNNAMED: Requester = { principal: EVERYONE, host: ANY_HOST }
 /** A character of Unicode's private use area. After a prefix, it gives a name that no longer pattern matches. */
 const ANY_REST = '\ue000'
+const ACCEPTING =
+  'If they are super users, or are not to move, set cutover.allow.lockout=true on the link, or pass --allow-lockout.'
 const SOURCE_DEFAULT =
   "A cutover or a plan takes the source's allow.everyone.if.no.acl.found as --source-allows-everyone."
 
@@ -251,7 +253,7 @@ function closing(context: Context, { type, there, here }: Pair, uses: Operations
   const isInUse = (uses & lacking) !== 0 || (type === 'TOPIC' && lacking === use && (isOpen || known.size === 0))
   const isCertain = isInUse && !destination.usesIam && !destination.admitsAnonymous
   const status = isCertain ? lockout : 'WARNING'
-  const way = status === 'FAILED' ? ' If they are super users, or are not to move, pass --allow-lockout.' : ''
+  const way = status === 'FAILED' ? ` ${ACCEPTING}` : ''
   return closed(status, `allows no client to ${wordsOf(lacking, ' or ')}`, way)
 }
 

@@ -194,6 +194,10 @@ const syncRows = {
       "producers. Keep it at or above the producers' delivery.timeout.ms. 0 ends the window at once.",
     0,
   ),
+  'cutover.allow.lockout': booleanRow({
+    default: false,
+    doc: 'Makes --allow-lockout the default of every cutover. Set it if the applications are super users at the destination.',
+  }),
   'mirror.keep.retention.on.failover': booleanRow({
     default: false,
     doc: 'Sets retention.ms and retention.bytes to -1 at failover, until you change them.',

@@ -77,7 +77,8 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     rows => rows.flatMap(row => (row.sourceLastWriteAgeMs === undefined ? [] : row.mirrorTopicName)),
     () => [],
   )
-  const access = link.compareAccess({ ...request, writtenTopics, signal: link.signal })
+  const allowLockout = request.allowLockout ?? link.configs.must('cutover.allow.lockout')
+  const access = link.compareAccess({ ...request, allowLockout, writtenTopics, signal: link.signal })
   const sourceTopics = checkSourceTopics(link).catch(error => [
     finding('WARNING', 'source', `The source topics could not be described: ${messageOf(error)}.`),
   ])

@@ -17,6 +17,7 @@ export const UNDRAWN_OF_NODES: Undrawn = {
     'allow.everyone.if.no.acl.found',
     'authorizer.class.name',
     'super.users',
+    'cutover.allow.lockout',
     'destination.principal',
     'lockstep.client.acl.fence.enable',
     'lockstep.client.unsigned.state.policy',
