@@ -277,10 +277,13 @@ function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]):
   return [...problems].map(([group, reason]) => finding('FAILED', group, `The group cannot be synced: ${reason}`))
 }
 
-/** A commit that is pending now ends by itself, and the cutover waits for it. Only one that is unknown needs attention. */
+/**
+ * A commit that is pending now ends by itself, and the cutover waits for it. That some commits are unknown follows from
+ * the source's version or size. No action of the operator removes that finding, so it must not fail a strict cutover.
+ */
 const checkPendingCommits = (preview: readonly AlterMirrorRow[]): Finding[] =>
   distinct(preview.flatMap(row => row.warnings?.filter(({ code }) => code === 'GROUP_COMMITS_UNKNOWN') ?? [])).map(
-    ({ code, message }) => ({ ...finding('WARNING', 'source', message), code }),
+    ({ code, message }) => ({ ...finding('INFO', 'source', message), code }),
   )
 
 async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
