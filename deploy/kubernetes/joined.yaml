@@ -111,7 +111,7 @@ spec:
               topologyKey: kubernetes.io/hostname
       containers:
         - name: lockstep
-          image: lockstep:0.5.0
+          image: lockstep:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
