@@ -17,7 +17,6 @@ export const UNDRAWN_OF_NODES: Undrawn = {
     'allow.everyone.if.no.acl.found',
     'authorizer.class.name',
     'super.users',
-    'cutover.allow.lockout',
     'destination.principal',
     'lockstep.client.acl.fence.enable',
     'lockstep.client.unsigned.state.policy',
@@ -55,6 +54,7 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
     'bootstrap.servers',
   ],
   'They copy ACLs or schemas, and no records.': [[/^(acl|schema)\./, 45]],
+  'It changes only the readiness report.': ['cutover.allow.lockout'],
   'They time a request, a retry or a periodic task.': [
     [
       /^availability\.|timeout\.ms$(?<!^(schema|sasl|local|socket)\..*)|^replica\.(fetch\.(min|wait|backoff)|socket\.receive)/,
