@@ -1,4 +1,5 @@
 // Things that a suite opened and must close again, also when opening the next one fails; used by suites.
+import type { TestContext } from 'node:test'
 
 interface Closable {
   readonly close: () => Promise<void>
@@ -25,4 +26,17 @@ export class Opened {
   async close(): Promise<void> {
     for (const thing of this.#things.splice(0).reverse()) await thing.close()
   }
+}
+
+/** Closes when the test ends. */
+export function openedFor(t: TestContext): Opened {
+  const opened = new Opened()
+  t.after(() => opened.close())
+  return opened
+}
+
+/** Like `Promise.all`, but it rejects only when nothing is starting or running any more. */
+export async function settled<const T extends readonly unknown[]>(promises: T) {
+  await Promise.allSettled(promises)
+  return await Promise.all(promises)
 }

@@ -9,7 +9,7 @@ import { JavaDriver } from '../java/driver.ts'
 import { KafkaCluster } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
-import type { Opened } from '../opened.ts'
+import { type Opened, settled } from '../opened.ts'
 import { type LaggingLine, startLaggingLine } from '../recovery/lagging-line.ts'
 import { kafkaSide } from '../scenarios/both-modes.ts'
 import { startSourceBehind } from '../scenarios/distant-source.ts'
@@ -81,12 +81,6 @@ export async function startDestinations(
     { mode: 'standalone', nodes: [standalone], side: new TopicSide(driver, standalone) },
     { mode: 'joined', nodes: joined, side: kafkaSide(driver, cluster) },
   ]
-}
-
-/** Like `Promise.all`, but it rejects only when nothing is starting or running any more. */
-export async function settled<const T extends readonly unknown[]>(promises: T) {
-  await Promise.allSettled(promises)
-  return await Promise.all(promises)
 }
 
 async function startDriver(opened: Opened): Promise<JavaDriver> {
