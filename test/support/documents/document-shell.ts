@@ -17,6 +17,14 @@ export interface BlockResult {
 
 const mark = '@@ended@@'
 
+/** Makes `lockstep` the command line of the source tree in `root`, for the shell of this folder. */
+export async function installLauncher(folder: string, root: string): Promise<void> {
+  const launcher = join(folder, 'lockstep')
+  const entry = join(root, 'src/bin/lockstep.ts')
+  await writeFile(launcher, `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`)
+  await chmod(launcher, 0o755)
+}
+
 export class DocumentShell {
   readonly #child: ChildProcessWithoutNullStreams
   #output = ''
@@ -51,10 +59,7 @@ export class DocumentShell {
 
   /** In which `lockstep` is the command line of this clone; `env` is added to the environment. */
   static async open(folder: string, env: NodeJS.ProcessEnv): Promise<DocumentShell> {
-    const launcher = join(folder, 'lockstep')
-    const entry = join(repositoryRoot, 'src/bin/lockstep.ts')
-    await writeFile(launcher, `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`)
-    await chmod(launcher, 0o755)
+    await installLauncher(folder, repositoryRoot)
     const cache = { NODE_COMPILE_CACHE: join(repositoryRoot, '.cache/compiled') }
     const path = { PATH: `${folder}:${process.env['PATH']}`, HOME: folder }
     return new DocumentShell(folder, { ...process.env, ...cache, ...path, ...env })

@@ -11,11 +11,16 @@ export const RELEASES = {
   '0.2.0': 'a277404911fab962f42b5d0afacedcc4ac1b4c78',
   '0.3.0': '506358f9abbae7d9510d0632d9181bd40906b44c',
   '0.4.0': '4661eed281c271c326c3404c2d35f1276a3384c1',
+  '0.5.0': '2c02ff88bbe70d6a0c051b47a6d3a8ca6d9d04c6',
 } as const
 export type Release = keyof typeof RELEASES
 
 /** Oldest first. */
 export const RELEASE_NAMES = Object.keys(RELEASES) as Release[]
+
+export const NEWEST_RELEASE: Release = RELEASE_NAMES.reduce((_, later) => later)
+/** Oldest first. */
+export const OLDER_RELEASES: readonly Release[] = RELEASE_NAMES.slice(0, -1)
 
 export const isBefore = (release: Release, other: Release): boolean =>
   RELEASE_NAMES.indexOf(release) < RELEASE_NAMES.indexOf(other)
@@ -35,7 +40,9 @@ export function previousRelease(release: Release = '0.1.0'): Promise<string> {
   const commit = RELEASES[release]
   return cached(`releases/${commit.slice(0, 7)}`, async folder => {
     const archive = join(folder, 'release.tar')
-    await run('git', ['archive', '--output', archive, commit, ...PATHS], { cwd: repositoryRoot })
+    // From 0.5.0, a plan checks its values against the chart.
+    const paths = isBefore(release, '0.5.0') ? PATHS : [...PATHS, 'deploy/helm']
+    await run('git', ['archive', '--output', archive, commit, ...paths], { cwd: repositoryRoot })
     await run('tar', ['-xf', archive], { cwd: folder })
     await rm(archive)
     await run('npm', ['ci', '--omit=dev', '--ignore-scripts'], { cwd: folder })

@@ -45,9 +45,10 @@ export async function assertTailsReadable(root: string, files: readonly string[]
   deepStrictEqual(current, exported)
 }
 
-async function runCommand(root: string, args: readonly string[], input = ''): Promise<string> {
+/** Runs the CLI of the source tree in `root`, which must exit with 0. */
+export async function runCommand(root: string, args: readonly string[], input = ''): Promise<string> {
   const entry = join(root, 'src/bin/lockstep.ts')
   const { status, stdout, stderr } = await runTool(process.execPath, [entry, ...args], { input })
-  strictEqual(status, 0, stderr)
+  strictEqual(status, 0, `exit ${status}: ${stdout}${stderr}`)
   return stdout
 }

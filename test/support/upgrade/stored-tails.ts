@@ -1,5 +1,5 @@
 /**
- * Mirrors with their own retention, of which a joined node of 0.4.0 has dropped segments. That release did not record
+ * Mirrors with their own retention, of which a joined node of a release has dropped segments. 0.4.0 did not record
  * the timestamps of what it dropped.
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
