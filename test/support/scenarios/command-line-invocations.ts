@@ -76,6 +76,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('context delete east', /east/),
   invocation('acl list --link west', /^No ACLs\.\n$/),
   invocation('schema list --link west', /^The link does not sync schemas\./),
+  invocation('drill --link west -o json', /"mirror_topics": \[\s+"orders",\s+"payments"\s+\]/, { later: true }),
   invocation('cutover --link west --dry-run', /Ready to cut over 2 topics/, { later: true }),
   invocation('mirror promote orders --link west --dry-run', /orders/),
   invocation('mirror promote orders --link west --wait=110s', /orders/),
