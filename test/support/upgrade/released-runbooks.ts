@@ -91,7 +91,9 @@ export class ReleasedRunbooks {
   async #addApplication(name: string): Promise<void> {
     const { cluster, side } = this.#parts.source
     await side.createTopic(name, { partitions: 2 })
-    for (const partition of [0, 1]) await side.produce(name, { partition, generate: { count: 10 + partition } })
+    // A producer id would lead to reset markers in joined mode, which fail a strict check in these releases too.
+    for (const partition of [0, 1])
+      await side.produce(name, { partition, idempotent: false, generate: { count: 10 + partition } })
     await side.call('admin-groups', { op: 'alter-offsets', group: name, offsets: { [`${name}-0`]: COMMITTED } })
     await grant(cluster, side, aclsOf(name))
   }
