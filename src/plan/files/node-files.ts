@@ -16,7 +16,7 @@ export function nodeFiles(plan: PlanDraft, foreign: readonly string[]): Map<stri
   if (texts.length > 1 && plan.request.nodes.length === 0 && !foreign.includes(SINGLE_NODE_FILE))
     files.set(
       SINGLE_NODE_FILE,
-      `# A copy of ${nodeFileOf(plan, 0)}. Start that node from only one of them.\n${texts[0]}`,
+      `# The same node as ${nodeFileOf(plan, 0)}. Edit and start only one of the two files.\n${texts[0]}`,
     )
   return files
 }
