@@ -1,5 +1,5 @@
 /** The one test runner, called by `npm test`, `npm run test:long` and `npm run check`. */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { missingForSuites, requireEverything } from '../test/support/requirements.ts'
 import { cellsNamedIn, promisedCells } from '../test/support/runner/guarantees.ts'
 import {
@@ -43,7 +43,7 @@ const usage = `usage: npm test                       unit tests and one end-to-e
 const CONCURRENCY = '2'
 const LOG_FOLDER = '.cache/test-logs'
 
-const { positionals: parts, ...options } = parsedOrUsage(
+const { positionals, ...options } = parsedOrUsage(
   usage,
   {
     all: { type: 'boolean' },
@@ -56,12 +56,14 @@ const { positionals: parts, ...options } = parsedOrUsage(
   },
   { allowPositionals: true },
 )
+const parts = positionals.map(part => part.replace(/^\.\//, ''))
 const concurrency = integerOrUsage(usage, '--concurrency', options.concurrency ?? CONCURRENCY)
 if (options.only !== undefined && !['check', 'unit', 'suites'].includes(options.only))
   exitWithUsage(usage, `there is no stage "${options.only}"`)
 if (options.resume && !options.long) exitWithUsage(usage, '--resume continues a long run')
 if (options.all && options.long) exitWithUsage(usage, 'a long run includes everything that --all runs. Omit --all.')
 if (options.record !== undefined) {
+  if (!existsSync(options.record)) exitWithUsage(usage, `there is no file ${options.record}`)
   recordSeconds(readFileSync(options.record, 'utf8'), [...allSuites(), ...EVERY_COMMIT.map(shortFormOf).map(labelOf)])
   process.exit(0)
 }

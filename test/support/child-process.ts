@@ -4,6 +4,7 @@ import { once } from 'node:events'
 
 const outputCharsMax = 64 * 1024
 const running = new Set<ChildProcess>()
+const groupLeaders = new Set<ChildProcess>()
 
 // A test process that ends early, by an uncaught error or the runner's timeout, leaves no children behind.
 process.on('exit', endChildren)
@@ -13,6 +14,13 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const)
 
 function endChildren(): void {
   for (const child of running) child.kill('SIGKILL')
+  for (const { pid } of groupLeaders) if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+}
+
+/** For a detached child, whose process group does not get a terminal's signals. */
+export function endGroupOnExit(leader: ChildProcess): void {
+  groupLeaders.add(leader)
+  leader.once('exit', () => groupLeaders.delete(leader))
 }
 
 /** A started process. */

@@ -9,7 +9,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { explore, propertyFiles, runWithSeed } from '../support/runner/exploration.ts'
 import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
 import { runJob } from '../support/runner/job.ts'
-import { unitFiles, unitJob, unitJobs, withoutSweeps } from '../support/runner/jobs.ts'
+import { suiteJob, unitFiles, unitJob, unitJobs, withoutSweeps } from '../support/runner/jobs.ts'
 import {
   allSuites,
   EVERY_COMMIT,
@@ -33,7 +33,8 @@ function scratchProject(t: TestContext) {
     return file
   }
   write('package.json', '{"type":"module"}')
-  const writeTests = (name: string, body: string) => write(name, `import { describe, test } from 'node:test'\n${body}`)
+  const writeTests = (name: string, body: string) =>
+    write(name, `import { after, describe, test } from 'node:test'\n${body}`)
   return { folder, write, writeTests }
 }
 
@@ -172,6 +173,32 @@ for (const [what, statement, printed] of [
     const { failed, output } = await runJob(unitJob('job', [writeTests('one.test.js', body)]), folder)
     strictEqual(failed, 1)
     match(output, printed)
+  })
+
+function suiteJobOf(file: string) {
+  const job = suiteJob({ name: 'any/name' })
+  return { ...job, args: job.args.with(-1, file) }
+}
+
+// With each of these, Node counts no failure in a shard, in a suite or in both.
+for (const [what, body, printed] of [
+  ['a failed hook', "after(() => { throw new Error('the cause') }); test('one', () => {})", /the cause/],
+  ['an error between two tests', "test('one', () => {}); throw new Error('the cause')", /the cause/],
+  ['a file without a test', "describe('empty', () => {})", /reported no test/],
+  [
+    'a failing test behind a top-level await',
+    "test('one', () => {}); await new Promise(done => setTimeout(done, 200)); test('late', t => t.assert.fail())",
+    /✖ late|did not load to its end/,
+  ],
+] as const)
+  test(`${what} fails a shard and a suite`, async t => {
+    const { folder, writeTests } = scratchProject(t)
+    const file = writeTests('one.test.js', body)
+    for (const job of [unitJob('job', [file]), suiteJobOf(file)]) {
+      const { failed, output } = await runJob(job, folder)
+      strictEqual(failed, 1, `${job.label}: ${output}`)
+      match(output, printed)
+    }
   })
 
 test('a job that hangs is ended and fails', async t => {

@@ -7,6 +7,7 @@ import { once } from 'node:events'
 import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { repositoryRoot } from '../cache.ts'
+import { endGroupOnExit } from '../child-process.ts'
 import type { Block } from './command-blocks.ts'
 
 export interface BlockResult {
@@ -39,6 +40,7 @@ export class DocumentShell {
         this.#wake.resolve()
       })
     this.#child.once('close', () => this.#wake.resolve())
+    endGroupOnExit(this.#child)
     this.#child.stdin.on('error', () => {})
     this.#child.stdin.write(`exec 2>&1; set -o pipefail; trap '__failed="\${__failed:-$BASH_COMMAND}"' ERR\n`)
   }

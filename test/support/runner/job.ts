@@ -1,5 +1,5 @@
 /** Runs a job, which is one process of tests, and reads the result from its log. */
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -32,7 +32,10 @@ export interface JobResult extends Counts {
 const COUNT_LINE = /^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)\n/gm
 /** A skipped or unfinished test has a remark after its time. */
 const PASSED_LINE = /^ *✔ (.*) \([\d.]+ms\)\n/gm
-const KILL_GRACE_MS = 10_000
+const KILL_GRACE_MS = 5_000
+
+const running = new Set<ChildProcess>()
+let interruption: Promise<never> | undefined
 
 /** A process that crashes, hangs, or ends without a test counts as one failure. */
 export async function runJob(job: Job, logFolder: string): Promise<JobResult> {
@@ -45,7 +48,9 @@ export async function runJob(job: Job, logFolder: string): Promise<JobResult> {
   const count = (label: string): number => printed.get(label) ?? 0
   // The counts leave out a skipped `describe`.
   const skippedLines = log.match(/﹣ .* \([\d.]+ms\) # .*/g) ?? []
-  const failure = problem ?? (count('tests') + count('suites') === 0 ? 'reported no test' : undefined)
+  // Node neither counts a failed `after` hook of a whole file, nor exits with an error for it.
+  const uncounted = /^✖ failing tests:$/m.test(log) ? 'reported a failure' : undefined
+  const failure = problem ?? uncounted ?? (count('tests') + skippedLines.length === 0 ? 'reported no test' : undefined)
   return {
     passed: count('pass'),
     failed: Math.max(count('fail') + count('cancelled'), failure ? 1 : 0),
@@ -64,6 +69,7 @@ export const countsLine = ({ passed, failed, skipped }: Counts): string =>
 
 /** Resolves to what went wrong, if anything did. */
 async function runProcess({ args, env, timeoutMs }: Job, logFile: string): Promise<string | undefined> {
+  if (interruption) await interruption
   const log = openSync(logFile, 'w')
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', log, log],
@@ -78,19 +84,32 @@ async function runProcess({ args, env, timeoutMs }: Job, logFile: string): Promi
     },
   })
   closeSync(log)
-  // On SIGTERM, a suite ends its clusters.
-  const stop = (): boolean => child.kill('SIGTERM')
-  const timers = [setTimeout(stop, timeoutMs), setTimeout(() => child.kill('SIGKILL'), timeoutMs + KILL_GRACE_MS)]
-  process.on('exit', stop)
+  running.add(child)
+  const timer = setTimeout(() => void stop(child), timeoutMs)
   const [status, signal] = await once(child, 'exit')
-  process.off('exit', stop)
-  timers.forEach(clearTimeout)
+  running.delete(child)
+  clearTimeout(timer)
+  if (interruption) await interruption
   if (child.killed) return `did not end in ${timeoutMs / 1000} s: a test hangs, or has left something open`
   return status === 0 ? undefined : `ended with ${signal ?? `exit code ${status}`}`
+}
+
+/** On SIGTERM, a suite ends its clusters. One that blocks the event loop cannot react to that signal. */
+async function stop(child: ChildProcess): Promise<void> {
+  child.kill('SIGTERM')
+  const timer = setTimeout(() => child.kill('SIGKILL'), KILL_GRACE_MS)
+  await once(child, 'exit')
+  clearTimeout(timer)
 }
 
 /** For a command that runs jobs: they find the Helm of `.ci/run`, and they end with the command. */
 export function prepareForJobs(): void {
   process.env['PATH'] += delimiter + join(repositoryRoot, '.cache/helm/bin')
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(signal, () => {
+      interruption ??= Promise.all(Array.from(running, stop)).then(() => process.exit(1))
+    })
+  process.on('exit', () => {
+    for (const child of running) child.kill('SIGTERM')
+  })
 }

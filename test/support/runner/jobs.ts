@@ -7,14 +7,7 @@ import { fileOf, labelOf, type PlannedSuite, VARIANTS } from './suite-plan.ts'
 const MINUTE_MS = 60_000
 const UNTRACKED_PROMISES = `--import=${import.meta.resolve('./untracked-promises.ts')}`
 const SHARED_PROCESS = join(import.meta.dirname, 'shared-process.ts')
-/**
- * A file request can stay queued while all of libuv's threads sleep, until the next request wakes one. glibc before 2.41
- * can lose the signal of a condition variable (its bug 25847). A suite that awaits only that request would hang.
- */
-const WAKE_THREAD_POOL = `--import=data:text/javascript,${encodeURIComponent(
-  "if (process.getBuiltinModule('worker_threads').isMainThread) " +
-    "setInterval(() => process.getBuiltinModule('fs').access('/', () => {}), 5000).unref()",
-)}`
+const SUITE_PROCESS = join(import.meta.dirname, 'suite-process.ts')
 
 /**
  * The files of a shard import much the same code. In one process, all of them would take 2 GB and only one core. A file
@@ -60,7 +53,6 @@ export function suiteJob(suite: PlannedSuite): Job {
   return {
     label: labelOf(suite),
     args: [
-      WAKE_THREAD_POOL,
       ...(suite.name.startsWith('simulation/') ? [UNTRACKED_PROMISES] : []),
       '--test-reporter=spec',
       `--test-timeout=${8 * MINUTE_MS}`,
@@ -68,6 +60,7 @@ export function suiteJob(suite: PlannedSuite): Job {
       '--test-force-exit',
       ...(tests ? [`--test-name-pattern=${tests}`] : []),
       ...(without ? [`--test-skip-pattern=${without}`] : []),
+      SUITE_PROCESS,
       fileOf(suite.name),
     ],
     env: { ...VARIANTS[suite.name], ...env },
