@@ -24,13 +24,13 @@ describe('a consistency set whose mirrors lack records', () => {
     const request = linkRequest('west', { ...withSet(), 'mirror.start.offset.spec': 'latest' })
     await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
     await fixture.mirror('orders')
-    fixture.source.addTopic('invoices', 1)
+    fixture.source.addTopic('invoices', 2)
     fixture.work(10)
     await fixture.mirror('invoices')
     fixture.work(10)
     await fixture.pass(12)
     assert.equal(fixture.set.state, 'NO_CUT')
-    assert.match(fixture.set.reason ?? '', /^invoices-0 begins at offset 11, but its source begins at 0\./)
+    assert.match(fixture.set.reason ?? '', /^invoices-1 begins at offset 11, but its source begins at 0\./)
     const rows = await fixture.failOver()
     assert.deepEqual(
       rows.map(({ consistency }) => consistency?.isConsistent),
@@ -44,12 +44,12 @@ describe('a consistency set whose mirrors lack records', () => {
     fixture.writer.write(ORDERS, 5)
     await fixture.pass(6)
     assert.equal(fixture.set.state, 'CONSISTENT')
-    const log = fixture.cluster.topicNamed('orders')?.logs[0]
+    const log = fixture.cluster.topicNamed('orders')?.logs[1]
     assert.ok(log)
     log.logStartOffset = 15
     await fixture.pass(2)
     assert.equal(fixture.set.state, 'NO_CUT')
-    assert.match(fixture.set.reason ?? '', /^orders-0 has deleted offsets 10 to 14, which a group has yet to read/)
+    assert.match(fixture.set.reason ?? '', /^orders-1 has deleted offsets 10 to 14, which a group has yet to read/)
     const [preview] = await fixture.failOver({ validateOnly: true })
     assert.equal(preview?.consistency?.reason, fixture.set.reason)
 

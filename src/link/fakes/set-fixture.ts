@@ -10,13 +10,16 @@ import type { FakeCluster } from './fake-cluster.ts'
 import { here, syncing } from './groups-fixture.ts'
 import { offsetsPlace, SourceWriter } from './source-writer.ts'
 
-export const ORDERS = { topic: 'orders', partition: 0 }
-export const INVOICES = { topic: 'invoices', partition: 0 }
+/** The job works in the second partitions and has the second group, so code that checks only the first one fails. */
+export const ORDERS = { topic: 'orders', partition: 1 }
+export const INVOICES = { topic: 'invoices', partition: 1 }
+export const QUIET_ORDERS = { topic: 'orders', partition: 0 }
+export const QUIET_INVOICES = { topic: 'invoices', partition: 0 }
 
 /** The properties of a link with the set `shop`. */
 export const withSet = (
   topics: readonly string[] = ['orders', 'invoices'],
-  groups: readonly string[] = ['billing'],
+  groups: readonly string[] = ['archive', 'billing'],
 ) => ({
   ...syncing,
   [SETS_KEY]: JSON.stringify({ sets: [{ name: 'shop', topics, groups }] }),
@@ -35,21 +38,40 @@ export class SetFixture extends EngineFixture {
   #epoch = 0
   #prefix = ''
 
-  /** Each topic has one partition. The job has processed 10 orders, and the link has had the time to find a cut. */
+  /** The job has processed 10 orders, and the link has had the time to find a cut. */
   static async start(configs: Record<string, string> = {}, fixture = new SetFixture()): Promise<SetFixture> {
     await fixture.start()
     fixture.#prefix = configs['cluster.link.prefix'] ?? ''
     const request = linkRequest('west', { ...withSet(), ...configs })
     await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
+    fixture.#addTopics()
     for (const topic of ['orders', 'invoices']) await fixture.mirror(topic)
     fixture.work(10)
     await fixture.pass(12)
+    fixture.flushQuietPartitions()
     return fixture
+  }
+
+  /** `orders-0` has offsets 1000 to 1002, where the groups differ. `invoices-0` has a transaction of another producer. */
+  #addTopics(): void {
+    const { writer } = this
+    for (const topic of ['orders', 'invoices']) this.source.addTopic(topic, 2)
+    Object.assign(writer.log(QUIET_ORDERS), { logStartOffset: 1000, highWatermark: 1000 })
+    writer.write(QUIET_ORDERS, 3)
+    writer.write(QUIET_INVOICES, 2, { id: 5, epoch: 0 })
+    writer.mark(QUIET_INVOICES, 'commit', { id: 5, epoch: 1 })
+    for (const [group, offset] of Object.entries({ archive: 1001, billing: 1003 }))
+      this.source.groups.set(group, new Map([['orders/0', { offset, metadata: '' }]]))
+  }
+
+  /** A restart then loses only records of the second partitions. */
+  flushQuietPartitions(): void {
+    for (const { logs } of this.cluster.topics.values()) if (logs[0]) logs[0].flushedOffset = logs[0].logEndOffset
   }
 
   /** Creates the source topic if it is missing. */
   async mirror(topic: string): Promise<void> {
-    if (!this.source.topics.has(topic)) this.source.addTopic(topic, 1)
+    if (!this.source.topics.has(topic)) this.source.addTopic(topic, 2)
     await this.engine.createMirror('west', { ...mirrorRequest(topic), mirrorTopicName: this.#prefix + topic })
   }
 
@@ -79,13 +101,13 @@ export class SetFixture extends EngineFixture {
     return view
   }
 
-  /** For `orders` and `invoices`. */
+  /** For `ORDERS` and `INVOICES`. */
   ends(kind: 'visibleEnd' | 'logEndOffset' | 'logStartOffset'): (number | undefined)[] {
-    return ['orders', 'invoices'].map(topic => this.cluster.topicNamed(this.#prefix + topic)?.logs[0]?.[kind])
+    return ['orders', 'invoices'].map(topic => this.cluster.topicNamed(this.#prefix + topic)?.logs[1]?.[kind])
   }
 
   offsetOf(group = 'billing'): number | undefined {
-    return here(this, group)[`${this.#prefix}orders/0`]
+    return here(this, group)[`${this.#prefix}orders/1`]
   }
 
   /** Loses the source first. */

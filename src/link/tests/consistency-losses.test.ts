@@ -48,7 +48,7 @@ test('a torn cut is not refilled with the records of another leader', async t =>
 
 /** Each leaves the cut after 10 orders, and no mirror fails. */
 const elections: Record<string, (fixture: SetFixture) => Promise<unknown>> = {
-  'offsets 11 to 16 of invoices-0': async fixture => {
+  'offsets 11 to 16 of invoices-1': async fixture => {
     fixture.source.stalled.add('invoices')
     fixture.work(5)
     await fixture.pass(4)
@@ -57,7 +57,7 @@ const elections: Record<string, (fixture: SetFixture) => Promise<unknown>> = {
     fixture.source.stalled.clear()
   },
   'offsets 0 to 1 of __consumer_offsets-1': async ({ writer }) => writer.log(COMMITS).truncateTo(0),
-  'offsets 0 to 10 of invoices-0': async ({ engine, writer }) => {
+  'offsets 0 to 10 of invoices-1': async ({ engine, writer }) => {
     await engine.alterMirrors('west', 'pause', { selection: { names: ['invoices'] }, validateOnly: false })
     writer.log(INVOICES).truncateTo(0)
   },
@@ -107,7 +107,7 @@ test('the cut stays if the source has lost commits of its group while the node w
   await fixture.pass(5)
   flush(fixture, 'orders', 'invoices')
   fixture.writer.log(COMMITS).truncateTo(2)
-  fixture.source.groups.get('billing')?.set('orders/0', { offset: 10, metadata: '' })
+  fixture.source.groups.get('billing')?.set('orders/1', { offset: 10, metadata: '' })
   await fixture.start()
   await fixture.pass(10)
   match(fixture.set.reason ?? '', /has lost offsets 2 to 3 of __consumer_offsets-1/)
@@ -131,10 +131,10 @@ test('the cut advances after a clean election, and after an unclean one once the
 
 test('an offset that has expired at the source ends the cut, and is not reset to the log start offset', async t => {
   const fixture = await start(t, { 'consumer.offset.sync.ms': '1000' })
-  fixture.source.groups.delete('billing')
+  fixture.source.groups.get('billing')?.delete('orders/1')
   fixture.writer.log(COMMITS).leaderEpoch++
   await fixture.pass(10)
-  match(fixture.set.reason ?? '', /"billing" in orders-0 has expired or was deleted/)
+  match(fixture.set.reason ?? '', /"billing" in orders-1 has expired or was deleted/)
   deepEqual([(await fixture.failOver())[0]?.consistency?.isConsistent, fixture.offsetOf()], [false, 10])
 })
 

@@ -75,7 +75,7 @@ test('a link refuses a set while a node runs a release without sets', async () =
 test('the mirrors show a transaction only when all of them have it, also after a restart', async () => {
   const fixture = await SetFixture.start()
   const { state, reason, topics, groups } = fixture.set
-  deepEqual([state, reason, topics, groups], ['CONSISTENT', null, ['invoices', 'orders'], ['billing']])
+  deepEqual([state, reason, topics, groups], ['CONSISTENT', null, ['invoices', 'orders'], ['archive', 'billing']])
   fixture.source.stalled.add('orders')
   fixture.work(5)
   await fixture.pass(5)
@@ -92,7 +92,7 @@ test('the mirrors show a transaction only when all of them have it, also after a
   await fixture.start()
   await fixture.pass(3)
   deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['CONSISTENT', [10, 11]])
-  const [hidden] = fixture.engine.describeMirror('west', 'invoices').lags
+  const [, hidden] = fixture.engine.describeMirror('west', 'invoices').lags
   deepEqual([hidden?.lag, hidden?.lagMs, hidden?.behindMs], [6, null, 3000])
   fixture.source.stalled.clear()
   await fixture.pass(5)
@@ -106,10 +106,10 @@ test('the first cut waits for the first copy, and for a transaction from before 
   fixture.writer.write(INVOICES, 3, { id: 9, epoch: 4 })
   await alter(fixture, withSet())
   await fixture.pass(5)
-  assertNoCut(fixture, /invoices-0 is 3 offsets behind the source/)
+  assertNoCut(fixture, /invoices-1 is 3 offsets behind the source/)
   fixture.source.stalled.clear()
   await fixture.pass(5)
-  assertNoCut(fixture, /producer 9 is open in invoices-0 since offset 11/)
+  assertNoCut(fixture, /producer 9 is open in invoices-1 since offset 11/)
   fixture.writer.mark(INVOICES, 'abort', { id: 9, epoch: 5 })
   await fixture.pass(10)
   equal(fixture.set.state, 'CONSISTENT')
@@ -138,7 +138,7 @@ const unfit: Record<string, readonly [(fixture: SetFixture) => void, RegExp]> = 
       writer.write(ORDERS, 1, { id: 9, epoch: 0 })
       writer.mark(ORDERS, 'commit', { id: 9, epoch: 0 })
     },
-    /producer 9 writes to orders-0 with transaction version 1/,
+    /producer 9 writes to orders-1 with transaction version 1/,
   ],
   'a commit outside a transaction': [
     ({ writer }) => writer.write(offsetsPlace('billing'), [{ group: 'billing', ...ORDERS, offset: 10 }]),
@@ -166,7 +166,7 @@ test('a set has no cut if its group is not synced, or if the link may not read t
   const { warnings } = await alter(fixture, { 'consumer.offset.sync.enable': 'false' })
   match(textsOf(warnings).join(), /"shop" will have no cut/)
   await fixture.pass(2)
-  assertNoCut(fixture, /does not sync the group "billing"/)
+  assertNoCut(fixture, /does not sync the group "archive"/)
   fixture.source.unreadable.add(OFFSETS_TOPIC)
   await alter(fixture, withSet())
   await fixture.pass(5)
@@ -204,7 +204,7 @@ test('verify compares the records below the cut, or the hidden ones if the sourc
     const { id } = fixture.engine.verifications.begin('west', { selection: { names: ['orders'] } } as never)
     await fixture.pass(3)
     const { outcome, topics } = fixture.engine.verifications.describe('west', id)
-    return [outcome, topics[0]?.partitions[0]?.fromOffset, topics[0]?.partitions[0]?.toOffset]
+    return [outcome, topics[0]?.partitions[1]?.fromOffset, topics[0]?.partitions[1]?.toOffset]
   }
   fixture.source.stalled.add('invoices')
   fixture.work(5)
@@ -238,7 +238,7 @@ test('a cut that does not advance is reported after 30 seconds, and given up at 
   await run(fixture, 25)
   deepEqual([fixture.set.state, fixture.set.reason], ['CONSISTENT', null])
   await run(fixture, 10)
-  match(fixture.set.reason ?? '', /because orders-0 is 35 offsets behind the source/)
+  match(fixture.set.reason ?? '', /because orders-1 is 35 offsets behind the source/)
   deepEqual([codesOf(fixture).includes('CUT_STALLED'), fixture.ends('visibleEnd')], [true, [10, 11]])
   match(JSON.stringify(fixture.engine.describeMirror('west', 'invoices').health), /records beyond the stalled cut/)
   await run(fixture, 10)
@@ -346,7 +346,7 @@ test('a power loss tears the cut, until the source has supplied the records agai
   fixture.source.stalled.add('orders')
   await fixture.start()
   await fixture.pass(3)
-  assertNoCut(fixture, /the cut is torn: orders-0 ends at offset 0 instead of 10/)
+  assertNoCut(fixture, /the cut is torn: orders-1 ends at offset 0 instead of 10/)
   fixture.source.stalled.clear()
   await fixture.pass(3)
   equal(fixture.set.state, 'CONSISTENT')
@@ -382,7 +382,7 @@ test('a client that commits for a group of the set on this cluster ends the prom
   await fixture.pass(3)
   assertNoCut(fixture, /cannot set the offsets of the group "billing"/)
   const [row] = await fixture.failOver()
-  match(row?.consistency?.reason ?? '', /reset it with kafka-consumer-groups: orders-0 to 10/)
+  match(row?.consistency?.reason ?? '', /reset it with kafka-consumer-groups: orders-1 to 10/)
   deepEqual([row?.consistency?.isConsistent, fixture.offsetOf()], [false, 3])
   await fixture.engine.stop()
 })
@@ -438,7 +438,7 @@ test('slow readings do not hide what the first cut waits for', async t => {
   await run(fixture, 20)
   for (let second = 0; second < 10; second++) {
     await run(fixture, 1)
-    match(fixture.set.reason ?? '', /orders-0 is .* behind the source/)
+    match(fixture.set.reason ?? '', /orders-1 is .* behind the source/)
   }
   line.roundTripMs = 20_000
   await run(fixture, 15)

@@ -7,32 +7,36 @@ import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
-import { commitAtSource } from '../fakes/groups-fixture.ts'
+import { commitAtSource, here } from '../fakes/groups-fixture.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
-import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
+import { INVOICES, ORDERS, QUIET_INVOICES, QUIET_ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
 import { cutStateRecord, decodeStateRecord } from '../state/records/record-codec.ts'
 
 /**
- * The cut has 15 orders. In `invoices`, it ends at offset 18, with a committed and an unfinished transaction open. That
- * mirror has no more, but `orders` has 4 hidden records.
+ * The cut has 15 orders in `orders-1`. In `invoices-1`, it ends at offset 18, with a committed and an unfinished
+ * transaction open. `invoices-0` lacks the marker of another committed one. `orders` hides 2 and 4 records.
  */
 async function interrupted(configs: Record<string, string> = {}): Promise<SetFixture> {
   const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000', ...configs })
   fixture.work(5, false)
+  for (const place of [QUIET_ORDERS, QUIET_INVOICES]) fixture.writer.write(place, 2, { id: 5, epoch: 1 })
+  fixture.writer.mark(QUIET_ORDERS, 'commit', { id: 5, epoch: 2 })
   fixture.writer.write(INVOICES, 2, { id: 9, epoch: 0 })
   await fixture.pass(5)
   fixture.source.stalled.add('invoices')
   fixture.writer.mark(INVOICES, 'commit', { id: 7, epoch: 2 })
+  fixture.writer.mark(QUIET_INVOICES, 'commit', { id: 5, epoch: 2 })
+  fixture.writer.write(QUIET_ORDERS, 2)
   fixture.work(4)
   await fixture.pass(3)
   return fixture
 }
 
-/** The markers of `invoices` from the cut on, as `producer type`. */
-const markersOf = ({ cluster }: SetFixture): string[] =>
-  (cluster.topicNamed('invoices')?.logs[0]?.batches ?? [])
-    .filter(({ header }) => header.baseOffset >= 18)
+/** The markers of `invoices` from this offset on, as `producer type`. */
+const markersOf = ({ cluster }: SetFixture, partition: number, offset: number): string[] =>
+  (cluster.topicNamed('invoices')?.logs[partition]?.batches ?? [])
+    .filter(({ header }) => header.baseOffset >= offset)
     .map(({ bytes, header }) => `${header.producerId} ${decodeControlRecord(bytes, header)?.type}`)
 
 const verdicts = (rows: readonly AlterMirrorRow[]) => rows.map(({ consistency }) => consistency?.isConsistent)
@@ -41,11 +45,13 @@ const rowOf = (rows: readonly AlterMirrorRow[], topic: string) => rows.find(row 
 
 function assertAtCut(fixture: SetFixture): void {
   deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf()], [[15, 20], 15])
-  deepEqual(markersOf(fixture), ['7 commit', '9 abort'])
-  const exported = [...fixture.cluster.holds.exports.values()].flatMap(({ topic, batches }) =>
-    [...batchesIn(batches)].map(({ baseOffset, lastOffset }) => [topic, baseOffset, lastOffset]),
+  deepEqual([here(fixture, 'archive'), here(fixture, 'billing')['orders/0']], [{ 'orders/0': 1001 }, 1003])
+  deepEqual([markersOf(fixture, 0, 5), markersOf(fixture, 1, 18)], [['5 commit'], ['7 commit', '9 abort']])
+  equal(fixture.cluster.topicNamed('orders')?.logs[0]?.logEndOffset, 1006)
+  const exported = [...fixture.cluster.holds.exports.values()].flatMap(({ topic, partition, batches }) =>
+    [...batchesIn(batches)].map(({ baseOffset, lastOffset }) => `${topic}-${partition} ${baseOffset} to ${lastOffset}`),
   )
-  deepEqual(exported, [['orders', 15, 18]])
+  deepEqual(exported, ['orders-0 1006 to 1007', 'orders-1 15 to 18'])
 }
 
 test('a failover exports and drops the hidden records, ends the transactions, and stores its report', async () => {
@@ -53,7 +59,7 @@ test('a failover exports and drops the hidden records, ends the transactions, an
   const { cutTimeMs } = fixture.set
   const rows = await fixture.failOver()
   assertAtCut(fixture)
-  const exported = { exportedRecords: 4, exportDirectory: `exports/${cutTimeMs}` }
+  const exported = { exportedRecords: 6, exportDirectory: `exports/${cutTimeMs}` }
   const consistency = { set: 'shop', isConsistent: true, reason: null, cutTimeMs, ...exported }
   deepEqual(rowOf(rows, 'orders')?.consistency, consistency)
   ok(codesOf(rowOf(rows, 'orders')).includes('RECORDS_EXPORTED'))
@@ -74,7 +80,7 @@ test('a dry run reports the ends of the cut, and changes nothing', async () => {
   deepEqual(verdicts(rows), [true, true])
   const ends = ['orders', 'invoices'].map(topic => rowOf(rows, topic))
   deepEqual(
-    ends.map(row => [row?.partitions[0]?.stopOffset, row?.openTransactions, row?.consistency?.exportedRecords]),
+    ends.map(row => [row?.partitions[1]?.stopOffset, row?.openTransactions, row?.consistency?.exportedRecords]),
     [
       [15, 0, null],
       [18, 1, null],
@@ -87,7 +93,7 @@ test('a dry run reports the ends of the cut, and changes nothing', async () => {
 
 test('a pending commit of a group of the set is no reason for a warning', async () => {
   const fixture = await interrupted()
-  fixture.source.pendingCommits?.set('billing', ['orders/0'])
+  fixture.source.pendingCommits?.set('billing', ['orders/1'])
   await fixture.pass(2)
   const codes = async (useLatestOffsets: boolean) => {
     const request = { selection: { names: ['orders', 'invoices'] }, validateOnly: true, useLatestOffsets }
@@ -102,8 +108,8 @@ test('a pending commit of a group of the set is no reason for a warning', async 
 test('the warnings of the final offset sync name only the groups outside the set', async () => {
   for (const validateOnly of [true, false]) {
     const fixture = await interrupted()
-    commitAtSource(fixture, 'audit', { 'orders/0': 12 })
-    for (const group of ['billing', 'audit']) fixture.source.pendingCommits?.set(group, ['orders/0'])
+    commitAtSource(fixture, 'audit', { 'orders/1': 12 })
+    for (const group of ['billing', 'audit']) fixture.source.pendingCommits?.set(group, ['orders/1'])
     await fixture.pass(2)
     const request = { selection: { names: ['orders', 'invoices'] }, validateOnly }
     const [rows] = await Promise.all([fixture.engine.alterMirrors('west', 'failover', request), fixture.pass(5)])
@@ -118,7 +124,7 @@ test('a failed final offset sync is a warning only for the groups outside the se
   for (const validateOnly of [true, false])
     for (const hasOtherGroup of [true, false]) {
       const fixture = await interrupted()
-      if (hasOtherGroup) commitAtSource(fixture, 'audit', { 'orders/0': 12 })
+      if (hasOtherGroup) commitAtSource(fixture, 'audit', { 'orders/1': 12 })
       await fixture.pass(2)
       const found = (await fixture.failOver({ validateOnly })).flatMap(({ warnings }) => textsOf(warnings))
       deepEqual(
@@ -201,7 +207,7 @@ test('the stored groups of an unfinished failover repeat nothing, unless the set
     await fixture.pass(30)
     const row = rowOf(fixture.engine.describeFailover('west').rows, 'orders')
     deepEqual(
-      [row?.groupOffsets?.[0]?.repeatedRecords, codesOf(row).filter(code => code.startsWith('CUT_'))],
+      [row?.groupOffsets?.[1]?.repeatedRecords, codesOf(row).filter(code => code.startsWith('CUT_'))],
       fallsBack ? [null, ['CUT_NOT_USED']] : [0, []],
     )
     await fixture.engine.stop()
@@ -219,18 +225,57 @@ test('a failover and its dry run are refused if the export directory is not writ
   await fixture.engine.stop()
 })
 
-test('a failover falls back if the cut is torn', async () => {
+test('a failover and its dry run fall back if the cut is torn in one partition', async () => {
   const fixture = await interrupted()
+  fixture.flushQuietPartitions()
   await fixture.start()
+  for (const validateOnly of [true, false]) {
+    const rows = await fixture.failOver({ validateOnly })
+    deepEqual(verdicts(rows), [false, false])
+    match(rows[0]?.consistency?.reason ?? '', /the cut is torn: invoices-1 /)
+  }
+  await fixture.engine.stop()
+})
+
+test('a failover falls back if one partition loses records during the handover', async () => {
+  const fixture = new SetFixture()
+  const { cluster } = fixture
+  const open = cluster.destination.bind(cluster)
+  cluster.destination = process => {
+    const adapter = open(process)
+    const prepare: typeof adapter.handOver.prepare = request => {
+      if (request.topic === 'orders')
+        Object.assign(cluster.topicNamed('orders')?.logs[1] ?? {}, { batches: [], logEndOffset: 0 })
+      return adapter.handOver.prepare(request)
+    }
+    return { ...adapter, handOver: { ...adapter.handOver, prepare } }
+  }
+  await SetFixture.start({}, fixture)
   const rows = await fixture.failOver()
   deepEqual(verdicts(rows), [false, false])
-  match(rows[0]?.consistency?.reason ?? '', /the cut is torn/)
+  match(rows[0]?.consistency?.reason ?? '', /the cut is torn: orders-1 ends at offset 0 instead of 10/)
+  await fixture.engine.stop()
+})
+
+test("a client's commit in one partition keeps a failover from overwriting any offset of its group", async () => {
+  const fixture = await interrupted({ 'consumer.offset.sync.ms': '600000' })
+  fixture.cluster.commit('billing', [{ ...QUIET_ORDERS, offset: 1002, metadata: '' }])
+  const before = here(fixture, 'billing')
+  const rows = await fixture.failOver()
+  deepEqual([verdicts(rows), here(fixture, 'billing')], [[false, false], before])
+  match(rows[0]?.consistency?.reason ?? '', /group "billing".*: orders-0 to 1003, orders-1 to 15$/)
   await fixture.engine.stop()
 })
 
 test('a set has the names at the source, and sets the prefixed group in the prefixed topics', async () => {
   const fixture = await interrupted({ 'cluster.link.prefix': 'w.', 'consumer.group.prefix.enable': 'true' })
-  deepEqual([fixture.set.topics, fixture.set.groups], [['w.invoices', 'w.orders'], ['w.billing']])
+  deepEqual(
+    [fixture.set.topics, fixture.set.groups],
+    [
+      ['w.invoices', 'w.orders'],
+      ['w.archive', 'w.billing'],
+    ],
+  )
   deepEqual(verdicts(await fixture.failOver()), [true, true])
   deepEqual([fixture.ends('visibleEnd'), fixture.offsetOf('w.billing'), fixture.offsetOf()], [[15, 20], 15, undefined])
   await fixture.engine.stop()
@@ -298,11 +343,29 @@ test('the record of a cut has its offsets and commits, and survives a round trip
     [cut.topics.map(({ partitions }) => partitions), cut.commits, cut.groups],
     [
       [
-        [{ start: 0, stableEnd: 11, end: 18, aborts: 1, sourceEpoch: 0 }],
-        [{ start: 0, stableEnd: 15, end: 15, aborts: 0, sourceEpoch: 0 }],
+        [
+          { start: 0, stableEnd: 3, end: 5, aborts: 0, sourceEpoch: 0 },
+          { start: 0, stableEnd: 11, end: 18, aborts: 1, sourceEpoch: 0 },
+        ],
+        [
+          { start: 1000, stableEnd: 1006, end: 1006, aborts: 0, sourceEpoch: 0 },
+          { start: 0, stableEnd: 15, end: 15, aborts: 0, sourceEpoch: 0 },
+        ],
       ],
-      [{ producerId: 7n, producerEpoch: 1 }],
-      [{ group: 'billing', offsets: [{ topic: 1, partition: 0, offset: 15, metadata: '' }] }],
+      [
+        { producerId: 5n, producerEpoch: 1 },
+        { producerId: 7n, producerEpoch: 1 },
+      ],
+      [
+        { group: 'archive', offsets: [{ topic: 1, partition: 0, offset: 1001, metadata: '' }] },
+        {
+          group: 'billing',
+          offsets: [
+            { topic: 1, partition: 0, offset: 1003, metadata: '' },
+            { topic: 1, partition: 1, offset: 15, metadata: '' },
+          ],
+        },
+      ],
     ],
   )
   const record = {

@@ -157,7 +157,7 @@ test('only hidden records are dropped, and a transaction whose marker was among 
   strictEqual(leader.partition.hiddenBytes, 0)
   await leader.writer().commitTransactions([{ ...producer, producerEpoch: 1 }])
   strictEqual(leader.writer().openTransactions().length, 1)
-  await leader.writer().commitTransactions([producer])
+  await leader.writer().commitTransactions([{ ...producer, producerId: 99n }, producer])
   deepStrictEqual(leader.writer().openTransactions(), [])
 })
 
