@@ -6,23 +6,30 @@ import type { FakeSourcePartition } from './fake-source-partition.ts'
 import { commitAtSource, here, syncing } from './groups-fixture.ts'
 
 export class RecoveryFixture extends EngineFixture {
-  /** Each topic has one partition. The job has processed 100 orders, and the recovery point covers that. */
+  /**
+   * The job has processed 100 orders, and the recovery point covers that. It works in the second partitions and has the
+   * second group, so code that checks only the first one fails. Each first partition has offsets 1000 to 1006.
+   */
   static async start(configs: Record<string, string> = {}, more: readonly string[] = []): Promise<RecoveryFixture> {
     const fixture = new RecoveryFixture()
     await fixture.start()
     const request = linkRequest('west', { ...syncing, ...configs })
     await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
     for (const topic of ['orders', 'invoices', ...more]) {
-      fixture.source.addTopic(topic, 1)
+      fixture.source.addTopic(topic, 2)
+      fixture.partition(topic, 0).logStartOffset = 1000
+      fixture.partition(topic, 0).append(batchAt(1000, 7))
       await fixture.engine.createMirror('west', mirrorRequest(topic))
     }
+    commitAtSource(fixture, 'archive', { 'orders/0': 1002 })
     fixture.work(100)
     await fixture.pass(35)
     return fixture
   }
 
-  partition(topic: string): FakeSourcePartition {
-    const partition = this.source.topics.get(topic)?.partitions[0]
+  /** By default the last one. */
+  partition(topic: string, index = -1): FakeSourcePartition {
+    const partition = this.source.topics.get(topic)?.partitions.at(index)
     if (!partition) throw new Error(`the source has no topic ${topic}`)
     return partition
   }
@@ -39,7 +46,7 @@ export class RecoveryFixture extends EngineFixture {
   work(count: number, more?: Parameters<typeof batchAt>[2]): void {
     const end = this.write('orders', count)
     this.write('invoices', count, more)
-    commitAtSource(this, 'billing', { 'orders/0': end })
+    commitAtSource(this, 'billing', { 'orders/0': 1007, 'orders/1': end })
   }
 
   async pass(seconds: number, stepSeconds = 5): Promise<void> {
@@ -68,11 +75,11 @@ export class RecoveryFixture extends EngineFixture {
   }
 
   offsetOf(group = 'billing', topic = 'orders'): number | undefined {
-    return here(this, group)[`${topic}/0`]
+    return here(this, group)[`${topic}/1`]
   }
 
   boundsOf(topic: string): [number, number] | undefined {
-    const log = this.cluster.topicNamed(topic)?.logs[0]
+    const log = this.cluster.topicNamed(topic)?.logs.at(-1)
     return log && [log.logStartOffset, log.logEndOffset]
   }
 }

@@ -21,17 +21,17 @@ test('what a group has processed after the last sync is estimated, not reported 
   await afterLastSync(fixture)
   for (const validateOnly of [true, false]) {
     const row = await fixture.failOver({ validateOnly })
-    deepEqual(countsOf(row), { billing: [0, 548] })
+    deepEqual(countsOf(row), { archive: [0, 5], billing: [0, 548] })
     equal(row.offsetSyncMs, 30_000)
   }
 })
 
 test('the backlog of an abandoned group does not count as repeated', async () => {
   const fixture = await RecoveryFixture.start()
-  commitAtSource(fixture, 'abandoned', { 'orders/0': 1 })
+  commitAtSource(fixture, 'abandoned', { 'orders/1': 1 })
   await fixture.pass(400, 25)
   await afterLastSync(fixture)
-  deepEqual(countsOf(await fixture.failOver()), { abandoned: [0, 548], billing: [0, 548] })
+  deepEqual(countsOf(await fixture.failOver()), { abandoned: [0, 548], archive: [0, 0], billing: [0, 548] })
 })
 
 test('a final sync leaves nothing to estimate', async () => {
@@ -39,7 +39,7 @@ test('a final sync leaves nothing to estimate', async () => {
   fixture.work(548)
   fixture.write('orders', 20)
   await fixture.mirrorAll()
-  deepEqual(countsOf(await fixture.failOver()), { billing: [0, 0] })
+  deepEqual(countsOf(await fixture.failOver()), { archive: [0, 0], billing: [0, 0] })
 })
 
 test('the report of a failover survives a restart, and a dry run or a repeated request does not change it', async () => {
@@ -51,7 +51,7 @@ test('the report of a failover survives a restart, and a dry run or a repeated r
   await fixture.failOver({ validateOnly: true })
   deepEqual(fixture.engine.describeFailover('west'), { timeMs: null, rows: [] })
   const response = await fixture.failOver()
-  deepEqual(countsOf(response), { billing: [300, 548] })
+  deepEqual(countsOf(response), { archive: [0, 5], billing: [300, 548] })
   await fixture.failOver()
   await fixture.start()
   const { timeMs, rows } = fixture.engine.describeFailover('west')
@@ -62,14 +62,14 @@ test('the report of a failover survives a restart, and a dry run or a repeated r
   )
   for (const key of ['groupOffsets', 'warnings', 'recovery', 'offsetSyncMs', 'openTransactions'] as const)
     deepEqual(rows[1]?.[key], response[key], key)
-  deepEqual(rows[1]?.partitions[0]?.stopOffset, 948)
+  deepEqual(rows[1]?.partitions[1]?.stopOffset, 948)
 })
 
 test('a report that would be too large says what it omits', async () => {
   const fixture = await RecoveryFixture.start()
-  for (let index = 0; index < 40; index++) commitAtSource(fixture, `${index}`.padEnd(1000, 'g'), { 'orders/0': 1 })
+  for (let index = 0; index < 40; index++) commitAtSource(fixture, `${index}`.padEnd(1000, 'g'), { 'orders/1': 1 })
   await fixture.pass(35)
-  equal((await fixture.failOver()).groupOffsets?.length, 41)
+  equal((await fixture.failOver()).groupOffsets?.length, 42)
   const [, row] = fixture.engine.describeFailover('west').rows
   match(textsOf(row?.warnings).join('\n'), /omits 11 group/)
 })

@@ -29,7 +29,7 @@ async function lag(fixture: RecoveryFixture): Promise<void> {
 function workInto(fixture: RecoveryFixture, topic: string): void {
   fixture.source.addTopic(topic, 1)
   fixture.write(topic, 300)
-  commitAtSource(fixture, 'billing', { 'orders/0': fixture.write('orders', 300) })
+  commitAtSource(fixture, 'billing', { 'orders/1': fixture.write('orders', 300) })
 }
 
 test('a new topic that the link selects gets its mirror with the next sync, and holds the point until it is copied', async () => {
@@ -125,7 +125,7 @@ for (const [event, stale, happen] of [
         warnings(row),
         new RegExp(`leaves out these topics, .*: ${stale}\\. Output .* \\(billing\\) .* may be missing`),
       )
-      equal(row.groupOffsets?.[0]?.repeatedRecords, 300)
+      equal(row.groupOffsets?.[1]?.repeatedRecords, 300)
     }
     equal(fixture.offsetOf(), 150)
   })
@@ -179,7 +179,7 @@ for (const [state, interfere] of [
   [
     'CONFLICT',
     (fixture: RecoveryFixture) =>
-      fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 399, metadata: '' }]),
+      fixture.cluster.commit('billing', [{ topic: 'orders', partition: 1, offset: 399, metadata: '' }]),
   ],
 ] as const)
   test(`a group that is ${state} is not rewound, so the dry run and the result name its offsets`, async () => {
@@ -189,7 +189,7 @@ for (const [state, interfere] of [
     for (const validateOnly of [true, false])
       match(
         warnings(await fixture.failOver({ validateOnly })),
-        /output may be missing.*"billing" to 100 in partition 0/,
+        /output may be missing.*"billing" to 100 in partition 1/,
       )
   })
 
@@ -230,7 +230,7 @@ test('a group that began at the latest offset of a quiet partition does not retu
     const fixture = await RecoveryFixture.start({}, ['quiet'])
     fixture.write('quiet', 500, { timeMs: fixture.clock.nowMs() - 3 * 86_400_000 })
     await fixture.pass(35)
-    commitAtSource(fixture, 'late', { 'quiet/0': 501 })
+    commitAtSource(fixture, 'late', { 'quiet/1': 501 })
     fixture.write('quiet', 1)
     await lag(fixture)
     Object.assign(fixture.cluster.groups.get('late') ?? {}, { hasMembers })
@@ -268,6 +268,8 @@ for (const [hasOthers, resumed] of [
     fixture.source.stalled.add('audit')
     fixture.write('audit', 5, { producerId: 9n, transactional: true })
     Object.assign(fixture.partition('audit'), { openSince: 0, transaction: { state: 'Ongoing' } })
+    fixture.partition('audit', 0).append(batchAt(1007, 2, { producerId: 8n, transactional: true }))
+    Object.assign(fixture.partition('audit', 0), { openSince: 1007, transaction: { state: 'Ongoing', producerId: 8n } })
     if (hasOthers) fixture.write('audit', 5)
     fixture.work(300)
     await fixture.pass(45)
@@ -292,12 +294,12 @@ for (const restarts of [false, true])
     const fixture = await RecoveryFixture.start({}, ['billing-seen-changelog'])
     fixture.write('orders', 299)
     await fixture.mirrorAll()
-    fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 399, metadata: '' }])
+    fixture.cluster.commit('billing', [{ topic: 'orders', partition: 1, offset: 399, metadata: '' }])
     await lag(fixture)
     if (restarts) await fixture.start()
     for (const validateOnly of [true, false]) {
       const text = warnings(await fixture.failOver({ validateOnly }, ['orders', 'invoices', 'billing-seen-changelog']))
-      match(text, /output may be missing.*"billing" to 100 in partition 0/)
+      match(text, /output may be missing.*"billing" to 100 in partition 1/)
       match(text, /state of the Kafka Streams application "billing"/)
     }
   })

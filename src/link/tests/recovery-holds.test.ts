@@ -32,6 +32,19 @@ test('a mirror keeps the purged records that a rewound group needs, and no other
   deepEqual([fixture.offsetOf(), fixture.boundsOf('orders')], [100, [100, 400]])
 })
 
+test('a mirror keeps the purged records that the slowest of its groups needs', async () => {
+  const fixture = await RecoveryFixture.start()
+  commitAtSource(fixture, 'slow', { 'orders/1': 40 })
+  commitAtSource(fixture, 'steady', { 'orders/1': 70 })
+  await fixture.pass(35)
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  await fixture.mirrorAll()
+  purge(fixture)
+  await fixture.pass(65)
+  deepEqual(fixture.boundsOf('orders'), [40, 400])
+})
+
 test('the log start offset follows once the recovery point has advanced, or the limit has passed', async () => {
   const advanced = await purgedWhileLagging()
   advanced.source.stalled.clear()
@@ -68,7 +81,7 @@ test('a failover warns if the restored retention can delete the kept records', a
 
 test('an abandoned group delays a deletion by one round', async () => {
   const fixture = await RecoveryFixture.start()
-  commitAtSource(fixture, 'abandoned', { 'orders/0': 5 })
+  commitAtSource(fixture, 'abandoned', { 'orders/1': 5 })
   await fixture.pass(60)
   purge(fixture)
   await fixture.pass(35)

@@ -38,13 +38,20 @@ test('a group returns to the commit whose output is mirrored, with or without th
     for (const row of [preview, await fixture.failOver()]) {
       deepEqual(
         [repeats(row), row.recovery?.isUsed, row.recovery?.heldBackBy],
-        [[['billing', 300]], true, ['invoices']],
+        [
+          [
+            ['archive', 0],
+            ['billing', 300],
+          ],
+          true,
+          ['invoices'],
+        ],
       )
       match(warnings(row), /Groups resume from the recovery point of .* latest commits: invoices\.$/m)
     }
     deepEqual([fixture.offsetOf(), fixture.boundsOf('orders')], [100, [0, 400]])
-    equal(fixture.cluster.groups.get('billing')?.offsets.get('orders/0')?.metadata, 'of billing')
-    const [{ state, sourceOffset, syncedOffset } = {}] = fixture.engine.listGroupOffsets('west')
+    equal(fixture.cluster.groups.get('billing')?.offsets.get('orders/1')?.metadata, 'of billing')
+    const { state, sourceOffset, syncedOffset } = fixture.engine.listGroupOffsets('west').at(-1) ?? {}
     deepEqual([state, sourceOffset, syncedOffset], ['STOPPED', 400, 100])
     match(
       fixture.engine.describeMirror('west', 'orders').reason ?? '',
@@ -57,13 +64,22 @@ test('an adopted group returns to the recovery point, whoever has committed last
   for (const offset of [400, 350])
     for (const restarts of [false, true]) {
       const fixture = await lagging()
-      const commit = { topic: 'orders', partition: 0, offset, metadata: 'of billing' }
-      fixture.cluster.groups.get('billing')?.offsets.set('orders/0', commit)
+      const commit = { topic: 'orders', partition: 1, offset, metadata: 'of billing' }
+      fixture.cluster.groups.get('billing')?.offsets.set('orders/1', commit)
       fixture.loseSource()
       await fixture.engine.adoptGroup('west', 'billing')
       if (restarts) await fixture.start()
       const row = await fixture.failOver()
-      deepEqual([fixture.offsetOf(), repeats(row)], [100, [['billing', 300]]])
+      deepEqual(
+        [fixture.offsetOf(), repeats(row)],
+        [
+          100,
+          [
+            ['archive', 0],
+            ['billing', 300],
+          ],
+        ],
+      )
     }
 })
 
@@ -111,7 +127,17 @@ test('on a healthy link, the groups get the commits of the final sync', async ()
   fixture.work(50)
   await fixture.mirrorAll()
   for (const row of [await fixture.failOver({ validateOnly: true }), await fixture.failOver()])
-    deepEqual([repeats(row), textsOf(row.warnings), row.recovery?.heldBackBy], [[['billing', 0]], [], []])
+    deepEqual(
+      [repeats(row), textsOf(row.warnings), row.recovery?.heldBackBy],
+      [
+        [
+          ['archive', 0],
+          ['billing', 0],
+        ],
+        [],
+        [],
+      ],
+    )
   equal(fixture.offsetOf(), 150)
 })
 
@@ -159,7 +185,7 @@ test("a commit's epoch reveals records that were written and lost between two ro
     const { leaderEpoch } = fixture.partition('orders')
     fixture.source.groups
       .get('billing')
-      ?.set('orders/0', { offset: fixture.write('orders', 50), metadata: '', leaderEpoch })
+      ?.set('orders/1', { offset: fixture.write('orders', 50), metadata: '', leaderEpoch })
     fixture.partition('orders').truncateTo(keptOffset)
     fixture.write('orders', 80)
     await fixture.pass(65)
@@ -175,7 +201,7 @@ test('a clean election in an idle topic holds no recovery point back, even after
   deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, [])
   const request = { selection: { names: ['invoices'] }, validateOnly: false }
   await fixture.engine.alterMirrors('west', 'failover', request)
-  commitAtSource(fixture, 'billing', { 'orders/0': fixture.write('orders', 5) })
+  commitAtSource(fixture, 'billing', { 'orders/1': fixture.write('orders', 5) })
   await fixture.pass(65)
   deepEqual([textsOf((await fixture.failOver({}, ['orders'])).warnings), fixture.offsetOf()], [[], 105])
 })
@@ -184,7 +210,10 @@ test('a dry run counts the commits that the final sync would read', async () => 
   const fixture = await lagging()
   fixture.work(50)
   await fixture.mirrorAll()
-  deepEqual(repeats(await fixture.failOver({ validateOnly: true })), [['billing', 350]])
+  deepEqual(repeats(await fixture.failOver({ validateOnly: true })), [
+    ['archive', 0],
+    ['billing', 350],
+  ])
 })
 
 test('the recovery point is that of the topics in the request', async () => {
@@ -204,7 +233,10 @@ test('the recovery point is that of the topics in the request', async () => {
     [['orders'], 0],
   ] as const
   for (const [names, count] of expected)
-    deepEqual(repeats(await fixture.failOver({ validateOnly: true }, names)), [['billing', count]])
+    deepEqual(repeats(await fixture.failOver({ validateOnly: true }, names)), [
+      ['archive', 0],
+      ['billing', count],
+    ])
   await fixture.failOver()
   equal(fixture.offsetOf(), 200)
 })
@@ -219,7 +251,10 @@ test('a mirror that is behind for an hour leaves recent recovery points to the o
     await fixture.pass(60, 60)
   }
   const all = ['orders', 'invoices', 'clicks']
-  deepEqual(repeats(await fixture.failOver({ validateOnly: true, useRecoveryPoint: true }, all)), [['billing', 60]])
+  deepEqual(repeats(await fixture.failOver({ validateOnly: true, useRecoveryPoint: true }, all)), [
+    ['archive', 0],
+    ['billing', 60],
+  ])
   await fixture.failOver()
   equal(fixture.offsetOf(), 150)
 })
@@ -292,16 +327,17 @@ test('the forced deletion of a link rewinds the groups too', async () => {
 
 test('a group with members here, or with a commit of a local client, is left alone', async () => {
   const fixture = await lagging()
-  commitAtSource(fixture, 'audit', { 'orders/0': 400 })
+  commitAtSource(fixture, 'audit', { 'orders/1': 400 })
   await fixture.pass(30)
   const [billing, audit] = ['billing', 'audit'].map(group => fixture.cluster.groups.get(group))
   ok(billing && audit)
   billing.hasMembers = true
-  audit.offsets.set('orders/0', { topic: 'orders', partition: 0, offset: 350, metadata: '' })
+  audit.offsets.set('orders/1', { topic: 'orders', partition: 1, offset: 350, metadata: '' })
   const { groupOffsets } = await fixture.failOver()
   deepEqual(
     groupOffsets?.map(({ group, state, repeatedRecords }) => [group, state, repeatedRecords]),
     [
+      ['archive', 'SYNCED', 0],
       ['audit', 'CONFLICT', null],
       ['billing', 'IN_USE', null],
     ],
@@ -314,10 +350,11 @@ test('a group whose first commit is newer than the recovery point returns to the
   fixture.partition('orders').logStartOffset = 40
   fixture.source.stalled.add('invoices')
   fixture.work(300)
-  commitAtSource(fixture, 'new', { 'orders/0': 400 })
+  commitAtSource(fixture, 'new', { 'orders/1': 400 })
   await fixture.pass(30)
   const row = await fixture.failOver()
   deepEqual(repeats(row), [
+    ['archive', 0],
     ['billing', 300],
     ['new', 360],
   ])
@@ -328,7 +365,7 @@ test('a group whose first commit is newer than the recovery point returns to the
 
 test('a group that the link had not read before keeps its offset, with a warning', async () => {
   const fixture = await lagging()
-  commitAtSource(fixture, 'secret-old', { 'orders/0': 400 })
+  commitAtSource(fixture, 'secret-old', { 'orders/1': 400 })
   await fixture.pass(30)
   const value = JSON.stringify({ groupFilters: [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
   const change = { name: 'consumer.offset.group.filters', operation: 'SET', value } as const
@@ -341,11 +378,12 @@ test('a group that the link had not read before keeps its offset, with a warning
   deepEqual([fixture.offsetOf(), fixture.offsetOf('secret-old')], [100, 400])
 })
 
-test('output counts only with the marker of its transaction', async () => {
+test('output counts only with the marker of its transaction, whatever a later transaction does', async () => {
   for (const hasMarker of [false, true]) {
     const fixture = await RecoveryFixture.start()
     fixture.work(300, { producerId: 7n, transactional: true })
     await fixture.pass(35)
+    fixture.write('invoices', 2, { producerId: 8n, transactional: true })
     if (hasMarker) commitMarker(fixture, 'invoices', 7n)
     await fixture.mirrorAll()
     fixture.loseSource()
@@ -441,7 +479,7 @@ test('a request that omits a topic of an earlier failover is told what that topi
 
 test('a failover names the groups that the link no longer syncs, and an option without effect', async () => {
   const others = JSON.stringify({ groupFilters: [{ name: 'other', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
-  const reset = /'orders' are not rewound, .*: "billing" to 100 in partition 0\.$/m
+  const reset = /'orders' are not rewound, .*: "billing" to 100 in partition 1\.$/m
   const cases = [
     ['consumer.offset.group.filters', others, [reset]],
     ['consumer.offset.sync.enable', 'false', [reset, /No group is rewound, because the link does not sync/]],
@@ -509,7 +547,7 @@ test('a failover lists the transactional producers that wrote after the recovery
   const open = {
     producerId: 7,
     transactionalId: null,
-    partition: 0,
+    partition: 1,
     firstOffset: 106,
     lastOffset: 107,
     abortedOffset: 106,
@@ -518,7 +556,7 @@ test('a failover lists the transactional producers that wrote after the recovery
     {
       producerId: 6,
       transactionalId: 'billing-6',
-      partition: 0,
+      partition: 1,
       firstOffset: 103,
       lastOffset: 105,
       abortedOffset: null,
@@ -540,7 +578,7 @@ test('the forced deletion of a link names the transactions that it may have spli
   const report = await fixture.engine.deleteLink('west', { force: true, validateOnly: false })
   match(
     textsOf(report.warnings).join('\n'),
-    /^orders: .* may be split: 7 \(partition 0, first offset 100, last offset 101, aborted from 100\)\.$/m,
+    /^orders: .* may be split: 7 \(partition 1, first offset 100, last offset 101, aborted from 100\)\.$/m,
   )
 })
 
@@ -565,10 +603,11 @@ test('after the kill switch, a failover and its dry run leave the groups alone a
   const fixture = await lagging()
   fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
   for (const topic of ['orders', 'invoices'])
-    fixture.cluster.fence.takenAway.add(`${fixture.cluster.topicNamed(topic)?.topicId}/0`)
+    for (const partition of [0, 1])
+      fixture.cluster.fence.takenAway.add(`${fixture.cluster.topicNamed(topic)?.topicId}/${partition}`)
   for (const validateOnly of [true, false]) {
     const text = warnings(await fixture.failOver({ validateOnly }))
-    match(text, /are not rewound, .*: "billing" to 100 in partition 0\.$/m)
+    match(text, /are not rewound, .*: "billing" to 100 in partition 1\.$/m)
     doesNotMatch(text, /Groups resume|cannot return/)
   }
   equal(fixture.offsetOf(), 400)
