@@ -24,13 +24,14 @@ export async function responded(
   return row
 }
 
-/** West mirrors these topics of east, three records each. */
+/** West mirrors these topics of east. Each has three records in partition 0, and five in partition 1. */
 export async function mirroredPeers(topics: readonly string[] = ['orders']): Promise<PeerFixture> {
   const fixture = new PeerFixture()
   await fixture.start()
   for (const topic of topics) {
-    fixture.east.cluster.addTopic(topic, 1)
+    fixture.east.cluster.addTopic(topic, 2)
     fixture.east.write(topic, batchAt(0, 3))
+    fixture.east.write(topic, batchAt(0, 5), 1)
     await fixture.west.engine.createMirror('twin', mirrorRequest(topic))
   }
   await fixture.pass(1000)

@@ -10,7 +10,10 @@ import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
 
-/** East cannot truncate. West has mirrored its first three records, has been failed over, and has two of its own. */
+/**
+ * East cannot truncate, and west has been failed over. In partition 0, west has mirrored three records and has two of its
+ * own. Partition 1 has five common records, and half as many stranded ones.
+ */
 async function failedOver(t?: TestContext, stranded = 4): Promise<PeerFixture> {
   const fixture = new PeerFixture()
   t?.after(() => fixture.stop())
@@ -18,17 +21,19 @@ async function failedOver(t?: TestContext, stranded = 4): Promise<PeerFixture> {
   east.cluster.canTruncate = false
   await fixture.start()
   east.cluster.defaultConfigs.set('min.insync.replicas', '1')
-  east.cluster.addTopic('orders', 1)
+  east.cluster.addTopic('orders', 2)
   east.cluster.alterConfigs(
     east.cluster.topicNamed('orders')?.topicId ?? ZERO_UUID,
     new Map([['min.insync.replicas', '2']]),
   )
   east.write('orders', batchAt(0, 3))
+  east.write('orders', batchAt(0, 5), 1)
   await west.engine.createMirror('twin', mirrorRequest('orders'))
   await fixture.pass(1000)
   await runAction(west, 'failover')
   await fixture.pass(500)
   if (stranded > 0) east.write('orders', batchAt(3, stranded, { timeMs: 2000 }))
+  if (stranded > 0) east.write('orders', batchAt(5, stranded / 2, { timeMs: 2000 }), 1)
   west.write('orders', batchAt(3, 2, { timeMs: 3000 }))
   return fixture
 }
@@ -70,13 +75,18 @@ test('a diverged topic is refused without the option, without an export, and if 
   const { east } = fixture
   match((await restore(fixture))?.errorMessage ?? '', /ends at offset 7, but the clusters agree only below offset 3/)
   const preview = await restore(fixture, { recopy: true, validateOnly: true })
-  deepEqual(preview?.recopy?.ranges, [{ partition: 0, kind: 'stranded', fromOffset: 3, toOffset: 7 }])
+  deepEqual(preview?.recopy?.ranges, [
+    { partition: 0, kind: 'stranded', fromOffset: 3, toOffset: 7 },
+    { partition: 1, kind: 'stranded', fromOffset: 5, toOffset: 7 },
+  ])
   ok(Number(preview?.recopy?.bytes) > 0)
   match(
     (await restore(fixture, { recopy: true }))?.errorMessage ?? '',
     /offsets 3 to 6 of partition 0, and they are not/,
   )
   const exported = exportOf(preview)
+  const partial = await restore(fixture, { recopy: true, exported: exported.slice(0, 1) })
+  match(partial?.errorMessage ?? '', /offsets 5 to 6 of partition 1, and they are not/)
   const ofOther = exported.map(range => ({
     ...range,
     topicId: fixture.west.cluster.topicNamed('orders')?.topicId ?? range.topicId,
@@ -98,18 +108,34 @@ test('history that the new primary lacks must be exported too', async t => {
     [
       [0, 2],
       [3, 7],
+      [5, 7],
     ],
   )
   const refused = await restore(fixture, { recopy: true, exported: exported.slice(1) })
   match(refused?.errorMessage ?? '', /offsets 0 to 1 .*--export-history/)
   equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+  await fixture.pass(2000)
+  deepEqual(
+    fixture.east.cluster.topicNamed('orders')?.logs.map(each => [each.logStartOffset, each.logEndOffset]),
+    [
+      [2, 5],
+      [0, 5],
+    ],
+  )
 })
 
 test('a recopy names the offsets of the groups that the link does not sync', async t => {
   const fixture = await failedOver(t)
   fixture.east.cluster.commit('audit', [{ topic: 'orders', partition: 0, offset: 2, metadata: '' }])
+  fixture.east.cluster.commit(
+    'billing',
+    [3, 5].map((offset, partition) => ({ topic: 'orders', partition, offset, metadata: '' })),
+  )
   const row = await restore(fixture, { recopy: true, validateOnly: true })
-  match(String(textsOf(row?.warnings ?? [])), /lose their offsets with the topic: "audit" \(partition 0 at 2\)/)
+  match(
+    String(textsOf(row?.warnings ?? [])),
+    /lose their offsets with the topic: "audit" \(partition 0 at 2\), "billing" \(partition 0 at 3, partition 1 at 5\)/,
+  )
 })
 
 test('a restore warns of history that the mirror will delete', async t => {
@@ -165,10 +191,10 @@ test('a failover is refused once the replacement is recorded, and a later write 
   equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
   match((await responded(fixture, runAction(east, 'failover')))?.errorMessage ?? '', /being replaced/)
   equal(east.isWritable('orders'), false)
-  east.cluster.topicNamed('orders')?.logs[0]?.append(batchAt(7, 1))
+  east.cluster.topicNamed('orders')?.logs[1]?.append(batchAt(7, 1))
   east.cluster.deleteTopic = deleteTopic
   await fixture.pass(30_000, 3000)
-  deepEqual([idOf(fixture), east.end('orders'), east.isWritable('orders')], [topicId, 8, true])
+  deepEqual([idOf(fixture), east.end('orders', 1), east.isWritable('orders')], [topicId, 8, true])
 })
 
 test('sweep: a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {

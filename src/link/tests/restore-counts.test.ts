@@ -21,7 +21,10 @@ test('what was let in right before nobody could write any more is counted and cu
     log?.append(batchAt(6, 3, { producerId: 8n }))
   }
   const row = await responded(fixture, runAction(east, 'truncate-and-restore', { exportDivergent: true }))
-  deepEqual(row?.truncation, [{ partition: 0, offsetTruncatedTo: 3, messagesTruncated: 5 }])
+  deepEqual(row?.truncation, [
+    { partition: 0, offsetTruncatedTo: 3, messagesTruncated: 5 },
+    { partition: 1, offsetTruncatedTo: -1, messagesTruncated: 0 },
+  ])
   await fixture.pass(2000)
   deepEqual(east.contents('orders'), west.contents('orders'))
   equal(east.engine.incidentCounts().get('fork'), 1)
@@ -37,7 +40,7 @@ test('a mirror again, a topic has no stop points any more: they would tell where
   await responded(fixture, runAction(east, 'failover'))
   deepEqual(
     [east, west].map(({ engine }) => engine.describeMirror('twin', 'orders').stopPoints.length),
-    [1, 1],
+    [2, 2],
   )
   await responded(fixture, runAction(west, 'truncate-and-restore'))
   await fixture.pass(2000)

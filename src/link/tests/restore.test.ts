@@ -15,11 +15,14 @@ const restore = (
 const failOver = (side: PeerCluster, ...names: string[]) =>
   side.engine.alterMirrors('twin', 'failover', { selection: { names }, validateOnly: false })
 
-/** East has records, west mirrors them and is failed over; then each goes its own way. */
+const SECOND_TRUNCATION = { partition: 1, offsetTruncatedTo: 2, messagesTruncated: 3 }
+
+/** East has records, west mirrors them and is failed over; then each goes its own way. `tail` is of partition 0. */
 async function diverged(tail = { east: 4, west: 7 }): Promise<PeerFixture> {
   const fixture = new PeerFixture()
   await fixture.start()
-  fixture.east.cluster.addTopic('orders', 1)
+  fixture.east.cluster.addTopic('orders', 2)
+  fixture.east.write('orders', batchAt(0, 2), 1)
   fixture.east.write('orders', batchAt(0, 3))
   fixture.east.write('orders', batchAt(3, 5))
   await fixture.west.engine.createMirror('twin', mirrorRequest('orders'))
@@ -27,6 +30,7 @@ async function diverged(tail = { east: 4, west: 7 }): Promise<PeerFixture> {
   equal(fixture.west.end('orders'), 8)
   await failOver(fixture.west, 'orders')
   await fixture.pass(500)
+  fixture.east.write('orders', batchAt(2, 3, { producerId: 3n }), 1)
   if (tail.east > 0) fixture.east.write('orders', batchAt(8, tail.east, { producerId: 1n }))
   if (tail.west > 0) fixture.west.write('orders', batchAt(8, tail.west, { producerId: 2n }))
   return fixture
@@ -53,7 +57,7 @@ test('a restored topic is cut to what both have, and follows', async () => {
   deepEqual([row?.errorCode, row?.errorMessage], [null, null])
   deepEqual(
     [row?.messagesTruncated, row?.truncation],
-    [4, [{ partition: 0, offsetTruncatedTo: 8, messagesTruncated: 4 }]],
+    [7, [{ partition: 0, offsetTruncatedTo: 8, messagesTruncated: 4 }, SECOND_TRUNCATION]],
   )
   deepEqual([dry?.messagesTruncated, dry?.truncation], [row?.messagesTruncated, row?.truncation])
   equal(fixture.east.isWritable('orders'), false)
@@ -73,23 +77,29 @@ test('a pattern also finds former sources of which nothing is recorded here', as
   const rows = await fixture.east.engine.alterMirrors('twin', 'truncate-and-restore', { selection, validateOnly: true })
   deepEqual(
     rows.map(({ mirrorTopicName, messagesTruncated }) => [mirrorTopicName, messagesTruncated]),
-    [['orders', 4]],
+    [['orders', 7]],
   )
   await fixture.stop()
 })
 
 test('what is cut off is exported first where that is asked for, and the mirror may begin as PAUSED', async () => {
   const fixture = await diverged()
-  const tail = fixture.east.cluster.topicNamed('orders')?.logs[0]?.batches.at(-1)?.bytes
+  const tails = fixture.east.cluster.topicNamed('orders')?.logs.map(log => log.batches.at(-1)?.bytes)
   const [row] = await restore(fixture.east, ['orders'], { exportDivergent: true, paused: true })
   equal(row?.errorCode, null)
-  match(textsOf(row?.warnings).join(), /exports the records to orders\/0\/8$/)
+  match(
+    textsOf(row?.warnings).join(),
+    /exports the records to orders\/0\/8,The link coordinator exports the records to orders\/1\/2$/,
+  )
   await fixture.pass(2000)
   equal(fixture.east.status('orders'), 'PAUSED')
   equal(fixture.east.end('orders'), 8)
-  deepEqual([...fixture.east.exported], [['orders/0/8', tail]])
+  deepEqual(Object.fromEntries(fixture.east.exported), { 'orders/0/8': tails?.[0], 'orders/1/2': tails?.[1] })
   const [newest] = fixture.east.engine.describeHistory('twin', 'orders')
-  equal(newest?.reason, 'restored, truncated 4 record(s) of partition 0 from offset 8; exported to orders/0/8')
+  equal(
+    newest?.reason,
+    'restored, truncated 4 record(s) of partition 0 from offset 8, 3 record(s) of partition 1 from offset 2; exported to orders/0/8, orders/1/2',
+  )
   equal(fixture.east.engine.incidentCounts().get('fork'), 1)
   await fixture.stop()
 })
@@ -115,6 +125,22 @@ test('nothing is cut where the other cluster still mirrors, where there is no co
   await fixture.stop()
 })
 
+test('no partition is truncated if the destination refuses to truncate one of them', async () => {
+  const fixture = await diverged()
+  const { east } = fixture
+  const open = east.cluster.destination.bind(east.cluster)
+  east.cluster.destination = process => {
+    const adapter = open(process)
+    adapter.appender.truncationRefusal = async (_, partition) => (partition === 1 ? 'it is tiered' : undefined)
+    return adapter
+  }
+  await east.start()
+  await fixture.pass(1000)
+  match((await restore(east, ['orders']))[0]?.errorMessage ?? '', /it is tiered/)
+  deepEqual([east.end('orders'), east.end('orders', 1), east.isWritable('orders')], [12, 5, true])
+  await fixture.stop()
+})
+
 test('logs of which no batch is the same share nothing, whatever was recorded', async () => {
   const fixture = await diverged()
   const log = fixture.east.cluster.topicNamed('orders')?.logs[0]
@@ -136,7 +162,7 @@ test('a former source that lost records, and has others in their place, is cut t
   if (log) log.logEndOffset = 3
   for (let offset = 3; offset < 40; offset += 2) fixture.east.write('orders', batchAt(offset, 2, { producerId: 8n }))
   const [row] = await restore(fixture.east, ['orders'])
-  deepEqual(row?.truncation, [{ partition: 0, offsetTruncatedTo: 3, messagesTruncated: 38 }])
+  deepEqual(row?.truncation, [{ partition: 0, offsetTruncatedTo: 3, messagesTruncated: 38 }, SECOND_TRUNCATION])
   await fixture.pass(2000)
   deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
   await fixture.stop()
@@ -146,17 +172,18 @@ test('partitions that both sides added for themselves since the mirror stopped a
   const fixture = await diverged()
   for (const [producerId, { cluster }] of [fixture.east, fixture.west].entries()) {
     const topicId = cluster.topicNamed('orders')?.topicId
-    if (topicId) cluster.growTopic(topicId, 2)
+    if (topicId) cluster.growTopic(topicId, 3)
     const side = producerId === 0 ? fixture.east : fixture.west
-    side.write('orders', batchAt(0, 2 + producerId, { producerId: BigInt(producerId) }), 1)
+    side.write('orders', batchAt(0, 2 + producerId, { producerId: BigInt(producerId) }), 2)
   }
   const [row] = await restore(fixture.east, ['orders'])
   deepEqual(row?.truncation, [
     { partition: 0, offsetTruncatedTo: 8, messagesTruncated: 4 },
-    { partition: 1, offsetTruncatedTo: 0, messagesTruncated: 2 },
+    SECOND_TRUNCATION,
+    { partition: 2, offsetTruncatedTo: 0, messagesTruncated: 2 },
   ])
   await fixture.pass(2000)
-  for (const partition of [0, 1])
+  for (const partition of [0, 1, 2])
     deepEqual(fixture.east.contents('orders', partition), fixture.west.contents('orders', partition))
   await fixture.stop()
 })
@@ -230,7 +257,10 @@ test('roles change again and again, and nothing that was acknowledged since the 
   fixture.east.write('orders', batchAt(15, 3, { producerId: 1n }))
   fixture.west.write('orders', batchAt(15, 2, { producerId: 2n }))
   const [row] = await restore(fixture.west, ['orders'])
-  deepEqual(row?.truncation, [{ partition: 0, offsetTruncatedTo: 15, messagesTruncated: 2 }])
+  deepEqual(row?.truncation, [
+    { partition: 0, offsetTruncatedTo: 15, messagesTruncated: 2 },
+    { partition: 1, offsetTruncatedTo: -1, messagesTruncated: 0 },
+  ])
   await fixture.pass(2000)
   deepEqual(fixture.west.contents('orders'), fixture.east.contents('orders'))
   fixture.east.write('orders', batchAt(18, 1))

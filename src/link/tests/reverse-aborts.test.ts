@@ -74,7 +74,7 @@ test('a failover without the other side says that both may be writable, keeps wh
   equal(east.status('orders'), 'STOPPED')
   deepEqual(
     east.engine.describeMirror('twin', 'orders').stopPoints.map(({ stopOffset }) => stopOffset),
-    [4],
+    [4, 5],
   )
   equal(east.engine.incidentCounts().get('fork'), 1)
   east.write('orders', batchAt(4, 2))
@@ -88,6 +88,22 @@ test('a failover without the other side says that both may be writable, keeps wh
   await runAction(west, 'reverse-and-start-mirror')
   await fixture.pass(80_000, 1000)
   deepEqual(states(fixture), ['STOPPED', 'ACTIVE'])
+  await fixture.stop()
+})
+
+test('a sealed source that is failed over without its mirror keeps the sealed offset of each partition', async () => {
+  const fixture = await mirroredPeers()
+  const { east, west } = fixture
+  east.asSource.stalled.add('orders')
+  east.write('orders', batchAt(5, 2), 1)
+  await runAction(west, 'reverse-and-start-mirror')
+  await fixture.pass(4000)
+  west.asSource.failure = truncation
+  await responded(fixture, runAction(east, 'failover'))
+  deepEqual(
+    east.engine.describeMirror('twin', 'orders').stopPoints.map(({ stopOffset }) => stopOffset),
+    [3, 7],
+  )
   await fixture.stop()
 })
 

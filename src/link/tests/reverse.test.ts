@@ -41,6 +41,21 @@ test('a mirror that is reversed becomes writable, and its source follows it with
   await fixture.stop()
 })
 
+test('a reverse waits for every partition, and names the one that is behind', async () => {
+  const fixture = await mirroredPeers()
+  const { east, west } = fixture
+  east.asSource.stalled.add('orders')
+  east.write('orders', batchAt(5, 2), 1)
+  await runAction(west, 'reverse-and-start-mirror')
+  await fixture.pass(8000)
+  deepEqual(states(fixture), ['PENDING_SYNCHRONIZE', 'PENDING_MIRROR'])
+  equal(west.engine.describeMirror('twin', 'orders').reason, 'waiting for partition 1, which ends at 7')
+  east.asSource.stalled.clear()
+  await fixture.pass(8000)
+  deepEqual([states(fixture), west.end('orders', 1)], [['STOPPED', 'ACTIVE'], 7])
+  await fixture.stop()
+})
+
 test('the old source begins as a mirror: without stop points, with the epochs of its new source, its groups given to the link', async () => {
   const fixture = await mirroredPeers()
   const { east, west } = fixture

@@ -22,7 +22,8 @@ function compareByRecord({ cluster }: PeerCluster): void {
 async function mirrored(t: TestContext, fixture = new PeerFixture()): Promise<PeerFixture> {
   t.after(() => fixture.stop())
   await fixture.start()
-  fixture.east.cluster.addTopic('orders', 1)
+  fixture.east.cluster.addTopic('orders', 2)
+  fixture.east.write('orders', batchAt(0, 7), 1)
   fixture.east.write('orders', batchAt(0, 3))
   await fixture.west.engine.createMirror('twin', mirrorRequest('orders'))
   await fixture.pass(1000)
@@ -115,7 +116,7 @@ test('a mirror writes through a log that was opened after the takeover of its to
   await east.start()
   await responded(fixture, runAction(west, 'reverse-and-start-mirror'))
   await fixture.pass(8000)
-  deepEqual([east.status('orders'), used], ['ACTIVE', [false]])
+  deepEqual([east.status('orders'), used], ['ACTIVE', [false, false]])
 })
 
 test('right after a reverse, the old source compares its records with a client-mode copy, and not its batches', async t => {
@@ -123,15 +124,17 @@ test('right after a reverse, the old source compares its records with a client-m
   const { east, west } = fixture
   compareByRecord(west)
   await mirrored(t, fixture)
-  const log = west.cluster.topicNamed('orders')?.logs[0]
-  ok(log)
-  log.batches = log.batches.map(batch => ({ ...batch, bytes: batchAt(0, 3, { producerId: 7n }) }))
+  const logs = west.cluster.topicNamed('orders')?.logs
+  ok(logs)
+  for (const log of logs)
+    log.batches = log.batches.map(batch => ({ ...batch, bytes: batchAt(0, log.logEndOffset, { producerId: 7n }) }))
   west.asSource.missingApis = ['OffsetForLeaderEpoch']
   await responded(fixture, runAction(west, 'reverse-and-start-mirror'))
   await fixture.pass(8000)
   west.write('orders', batchAt(3, 2))
+  west.write('orders', batchAt(7, 4), 1)
   await fixture.pass(2000)
-  deepEqual([east.status('orders'), east.end('orders')], ['ACTIVE', 5])
+  deepEqual([east.status('orders'), east.end('orders'), east.end('orders', 1)], ['ACTIVE', 5, 11])
 })
 
 test("a mirror publishes its compression.type, which client mode's fence overrides", async t => {
