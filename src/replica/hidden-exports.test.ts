@@ -6,15 +6,24 @@ import { buildBatch } from '../protocol/batches/build-batch.ts'
 import { HiddenExports } from './hidden-exports.ts'
 
 const batchAt = (baseOffset: number, timestamp = 1n) =>
-  buildBatch({ baseOffset, records: [{ timestamp, key: null, value: null }] })
-const HIDDEN = [batchAt(4), batchAt(5)]
+  buildBatch({ baseOffset, records: [1n, timestamp].map(each => ({ timestamp: each, key: null, value: null })) })
+const HIDDEN = [batchAt(4), batchAt(6)]
 
 function replicaWith(highWatermark: number, batches = HIDDEN, more = {}) {
-  const read = async ({ offset }: { offset: number }) => ({ kind: 'batches', records: batches[offset - 4] })
-  return { highWatermark, log: { tail: { startOffset: 0 }, logEndOffset: 6, read }, whole: { read }, ...more } as never
+  const read = async ({ offset }: { offset: number }) => ({
+    kind: 'batches',
+    records: batches[(offset - 4) / 2],
+  })
+  return {
+    index: 1,
+    highWatermark,
+    log: { tail: { startOffset: 0 }, logEndOffset: 8, read },
+    whole: { read },
+    ...more,
+  } as never
 }
 
-/** Each call of `restart` starts a node that has this replica. */
+/** Each call of `restart` starts a node that has this replica of partition 1. Partition 0 has committed equal batches. */
 function disk(failure?: Error) {
   const written: Buffer[] = []
   const errors: string[] = []
@@ -31,7 +40,8 @@ function disk(failure?: Error) {
   }
   const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) }
   const restart = (replica?: object) => {
-    const exports = new HiddenExports({ files, clock, logger, replicaOf: () => replica } as never)
+    const replicaOf = (_: string, partition: number) => [replicaWith(8, HIDDEN, { index: 0 }), replica][partition]
+    const exports = new HiddenExports({ files, clock, logger, replicaOf } as never)
     exports.close()
     return exports
   }
@@ -42,22 +52,22 @@ test('an export stays until the same batches are committed, on this node or on t
   const { written, files, restart } = disk()
   await restart().save(replicaWith(4), 4)
   const read = () => Promise.reject(new Error('dropped, or no broker responds'))
-  const unreadable = replicaWith(6, HIDDEN, { whole: { read } })
-  const untruncated = replicaWith(6, HIDDEN, { mayDropHidden: true })
-  for (const replica of [undefined, replicaWith(5), unreadable, untruncated]) await restart(replica).discardRefetched()
+  const unreadable = replicaWith(8, HIDDEN, { whole: { read } })
+  const untruncated = replicaWith(8, HIDDEN, { mayDropHidden: true })
+  for (const replica of [undefined, replicaWith(7), unreadable, untruncated]) await restart(replica).discardRefetched()
   deepEqual(written, HIDDEN)
-  await restart(replicaWith(6, HIDDEN, { log: { read } })).discardRefetched()
+  await restart(replicaWith(8, HIDDEN, { log: { read } })).discardRefetched()
   deepEqual([written, files.pending], [[], []])
 })
 
 for (const [name, batches] of Object.entries({
-  'an offset gap': [batchAt(5)],
-  'another record': [batchAt(4), batchAt(5, 2n)],
+  'an offset gap': [batchAt(6)],
+  'another record': [batchAt(4), batchAt(6, 2n)],
 }))
   test(`an export stays for good if the log has ${name} in its range`, async () => {
     const { written, files, restart } = disk()
     await restart().save(replicaWith(4), 4)
-    await restart(replicaWith(6, batches)).discardRefetched()
+    await restart(replicaWith(8, batches)).discardRefetched()
     deepEqual([written, files.pending], [HIDDEN, []])
   })
 

@@ -16,20 +16,24 @@ const defaults = new Map([
   ['cleanup.policy', 'delete'],
 ])
 
-/** The log has a record for each timestamp, and grows during the search. Resolves to the new log start offsets. */
+/**
+ * Partition 1 has a record for each timestamp, in batches of three, and grows during the search. Another node owns
+ * partition 0, in which nothing has expired. Resolves to the new log start offsets.
+ */
 async function raisedTo(
   timestamps: readonly number[],
   configs: Record<string, string> | undefined,
   { findsNothing = false, mistakenEnd = -1, incidents = [] as string[] } = {},
 ): Promise<number[]> {
   const raised: number[] = []
+  const opened = new Set<number>()
   const log: Pick<MirrorLog, 'state' | 'readBatches' | 'raiseLogStart'> = {
     state: () => stateOf(0, timestamps.length, 0),
-    readBatches: async ({ offset }) =>
-      buildBatch({
-        baseOffset: offset,
-        records: [{ timestamp: BigInt(timestamps[offset] ?? 0), key: null, value: null }],
-      }),
+    async readBatches({ offset }) {
+      const baseOffset = offset - (offset % 3)
+      const recordAt = (at: number) => ({ timestamp: BigInt(timestamps[at] ?? 0), key: null, value: null })
+      return buildBatch({ baseOffset, records: [baseOffset, baseOffset + 1, baseOffset + 2].map(recordAt) })
+    },
     async raiseLogStart(offset) {
       raised.push(offset)
       return log.state()
@@ -45,14 +49,21 @@ async function raisedTo(
     mirrors: () => [{ name: 'orders', topicId: ZERO_UUID, partitions: 2 }],
     intendedConfigs: () => configs && new Map(Object.entries(configs)),
     destination: {
-      leads: (_, partition) => partition === 0,
+      leads: (_, partition) => partition === 1,
       defaultTopicConfig: key => defaults.get(key),
-      appender: { open: async () => log as MirrorLog },
+      appender: {
+        open: async (_, partition) => {
+          opened.add(partition)
+          return log as MirrorLog
+        },
+      },
     },
     client: {
       leaders: {
-        expiredBelow: async (_topic, _partition, cutoff) =>
-          mistakenEnd < 0 ? await expiredBelow({ list, range, read }, cutoff) : mistakenEnd,
+        async expiredBelow(_topic, partition, cutoff) {
+          if (partition === 0) return 0
+          return mistakenEnd < 0 ? await expiredBelow({ list, range, read }, cutoff) : mistakenEnd
+        },
       },
     },
     onRefused: async (_topicId, { reason }) => void incidents.push(reason),
@@ -60,6 +71,7 @@ async function raisedTo(
     logger: silentLogger,
   }
   await applyOwnRetention(options)
+  equal(opened.has(0), false)
   return raised
 }
 
@@ -74,14 +86,15 @@ test('records that are appended during the search are kept', async () => {
 
 // Kafka finds no offset if deleted fillers or markers in the first segment are newer than its records.
 test('a search without a result deletes only the records that were read and have expired', async () => {
-  deepEqual(await raisedTo([1000, 2000, 6000, 9000], {}, { findsNothing: true }), [2])
+  deepEqual(await raisedTo([1000, 2000, 3000, 4000, 6000, 9000], {}, { findsNothing: true }), [3])
   deepEqual(await raisedTo([6000, 9000], {}, { findsNothing: true }), [])
-  deepEqual(await raisedTo([1000, -1, 2000], {}, { findsNothing: true }), [1])
+  deepEqual(await raisedTo([1000, 1000, 1000, -1, -1, -1, 2000], {}, { findsNothing: true }), [3])
 })
 
 test('the second check refuses a mistaken deletion, and reports that', async () => {
   const incidents: string[] = []
   deepEqual(await raisedTo([1000, 6000, 9000], {}, { mistakenEnd: 2, incidents }), [])
+  deepEqual(await raisedTo([6000, 1000, 9000], {}, { mistakenEnd: 2 }), [])
   equal(incidents.length, 1)
   match(
     incidents[0] ?? '',
