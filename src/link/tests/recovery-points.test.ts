@@ -612,3 +612,20 @@ test('after the kill switch, a failover and its dry run leave the groups alone a
   }
   equal(fixture.offsetOf(), 400)
 })
+
+// The stop leaves the offsets of such a partition alone, so the report must not promise to rewind them.
+for (const [partition, resumed] of [
+  [0, 100],
+  [1, 400],
+] as const)
+  test(`a job in partition 1 resumes at ${resumed} as reported, if only partition ${partition} was reassigned away`, async () => {
+    const fixture = await lagging()
+    fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
+    fixture.cluster.fence.takenAway.add(`${fixture.cluster.topicNamed('orders')?.topicId}/${partition}`)
+    for (const validateOnly of [true, false]) {
+      const row = await fixture.failOver({ validateOnly })
+      const isListed = /are not rewound, .*: "billing" to 100 in partition 1\.$/m.test(warnings(row))
+      deepEqual([repeats(row)?.at(-1), isListed], [['billing', 400 - resumed], resumed === 400])
+    }
+    equal(fixture.offsetOf(), resumed)
+  })

@@ -148,7 +148,7 @@ function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly stri
   const { source, configs, groupStates } = context.runtime(linkId) ?? {}
   const mirrors = topics
     .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
-    .filter(record => isRewindable(context.destination, record))
+    .filter(record => record.startOffsets.some((_, partition) => isRewindable(context.destination, record, partition)))
   if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
   const partsOf = (signal: AbortSignal) =>
     groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))

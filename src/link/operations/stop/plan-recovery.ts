@@ -56,11 +56,12 @@ export interface RecoveryPlan {
 /** A log that has not responded by then counts with what was last known of it. */
 const CHECK_MS = 400
 
-/** False after the kill switch, because the groups may be running here. */
-export const isRewindable = ({ fence }: Context['destination'], record: MirrorRecord | undefined): boolean =>
-  record !== undefined &&
-  holdsSourceLog(record) &&
-  !record.startOffsets.every((_, partition) => fence?.isTakenAway(record.topicId, partition))
+/** False for a partition that the kill switch or an operator has reassigned, because the groups may be running here. */
+export const isRewindable = (
+  { fence }: Context['destination'],
+  record: MirrorRecord | undefined,
+  partition: number,
+): boolean => record !== undefined && holdsSourceLog(record) && !fence?.isTakenAway(record.topicId, partition)
 
 /** Resolves to undefined if the link takes no recovery points. */
 export async function planRecovery(
@@ -79,13 +80,14 @@ export async function planRecovery(
   await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
   const ofAll = points.pointOf(mirrors)
 
-  const running = new Set(topics.filter(topic => isRewindable(destination, desired.mirror(linkId, topic))))
+  const isRewound = ({ topic, partition }: WrittenOffset): boolean =>
+    names.has(topic) && isRewindable(destination, desired.mirror(linkId, topic), partition)
   const groups = configs.must('consumer.offset.sync.enable')
     ? [...new Set([...desired.groupsWrittenBy(linkId), ...(previews?.keys() ?? [])])].filter(syncedGroups(configs))
     : []
   const offsets = groups.flatMap(group =>
     (previews?.get(group) ?? desired.groupOffsets(linkId, group)).flatMap(own =>
-      own.source && running.has(own.topic) ? { group, own, latest: own.source } : [],
+      own.source && isRewound(own) ? { group, own, latest: own.source } : [],
     ),
   )
   // The limit is about the repeated work. The time since the source was lost adds none.

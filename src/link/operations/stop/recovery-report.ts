@@ -123,13 +123,10 @@ export function reportUnrewound(
   const configs = runtime(link.linkId)?.configs
   const syncs = configs?.must('consumer.offset.sync.enable')
   const isSynced = configs && syncs ? syncedGroups(configs) : () => false
-  const rewound = new Set(
-    request.topics.filter(topic => {
-      const record = desired.mirror(link.linkId, topic)
-      return !holdsSourceLog(record) || isRewindable(destination, record)
-    }),
-  )
-  const isSkipped = (group: string, topic: string): boolean => rewound.has(topic) && isSynced(group)
+  const isSkipped = (group: string, topic: string, partition: number): boolean => {
+    const record = desired.mirror(link.linkId, topic)
+    return isSynced(group) && (!holdsSourceLog(record) || isRewindable(destination, record, partition))
+  }
   const topics = new Set(request.topics)
   const running = new Set(request.topics.filter(topic => desired.mirror(link.linkId, topic)?.state !== 'STOPPED'))
   const ofTopics = uncoveredGroupWarnings(desired, link, { topics, isSkipped })

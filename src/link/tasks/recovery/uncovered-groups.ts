@@ -13,7 +13,7 @@ interface UncoveredQuery {
   readonly topics: ReadonlySet<string>
   /** The mirror topics whose recovery point counts. Default: `topics`. */
   readonly outputs?: ReadonlySet<string>
-  readonly isSkipped?: ((group: string, topic: string) => boolean) | undefined
+  readonly isSkipped?: ((group: string, topic: string, partition: number) => boolean) | undefined
 }
 
 /** A warning for each of these mirror topics that has such groups. */
@@ -29,7 +29,7 @@ export function uncoveredGroupWarnings(
     state.groupOffsets(linkId, group).flatMap(own => {
       const offset = commitAt(own, timeMs)?.offset ?? own.offset
       const text = `${JSON.stringify(group)} to ${offset} in partition ${own.partition}`
-      return topics.has(own.topic) && offset < own.offset && !isSkipped?.(group, own.topic)
+      return topics.has(own.topic) && offset < own.offset && !isSkipped?.(group, own.topic, own.partition)
         ? { topic: own.topic, text }
         : []
     }),
