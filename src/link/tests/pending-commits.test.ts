@@ -102,13 +102,18 @@ test('a promote warns of a source that cannot report pending commits, and comple
   equal(status(fixture), 'STOPPED')
 })
 
-// No action removes this finding, so as a warning it failed every strict cutover that 0.4.0 had passed.
-test('a strict cutover is ready at a source that cannot report pending commits, and its report says so', async t => {
+test('at a source that cannot report pending commits, a strict cutover is ready once its groups have stopped', async t => {
   const fixture = await pending(t)
   fixture.source.pendingCommits = undefined
-  await fixture.mirrorAll()
-  const checking = fixture.engine.cutovers.check('west', { selection: { pattern: '.*' }, strict: true })
-  const [{ ready, checks }] = await Promise.all([checking, fixture.clock.advance(7000)])
-  const unknown = checks.flatMap(({ findings }) => findings).find(({ code }) => code === 'GROUP_COMMITS_UNKNOWN')
-  deepEqual([ready, unknown?.status], [true, 'INFO'])
+  const check = async () => {
+    await fixture.mirrorAll()
+    const checking = fixture.engine.cutovers.check('west', { selection: { pattern: '.*' }, strict: true })
+    const [{ ready, checks }] = await Promise.all([checking, fixture.clock.advance(7000)])
+    const unknown = checks.flatMap(({ findings }) => findings).find(({ code }) => code === 'GROUP_COMMITS_UNKNOWN')
+    return [ready, unknown?.status]
+  }
+  writeMarker(fixture)
+  deepEqual(await check(), [false, 'WARNING'])
+  await pass(fixture, 60_000)
+  deepEqual(await check(), [true, 'INFO'])
 })

@@ -279,12 +279,16 @@ function checkUnsyncable(link: CheckedLink, preview: readonly AlterMirrorRow[]):
 
 /**
  * A commit that is pending now ends by itself, and the cutover waits for it. That some commits are unknown follows from
- * the source's version or size. No action of the operator removes that finding, so it must not fail a strict cutover.
+ * the source's version or size. The finding is a warning only while groups commit, so that stopping them removes it.
  */
-const checkPendingCommits = (preview: readonly AlterMirrorRow[]): Finding[] =>
-  distinct(preview.flatMap(row => row.warnings?.filter(({ code }) => code === 'GROUP_COMMITS_UNKNOWN') ?? [])).map(
-    ({ code, message }) => ({ ...finding('INFO', 'source', message), code }),
-  )
+function checkPendingCommits(preview: readonly AlterMirrorRow[]): Finding[] {
+  const warnings = preview.flatMap(row => row.warnings ?? [])
+  const status = warnings.some(({ code }) => code === 'GROUPS_ACTIVE') ? 'WARNING' : 'INFO'
+  return distinct(warnings.filter(({ code }) => code === 'GROUP_COMMITS_UNKNOWN')).map(({ code, message }) => ({
+    ...finding(status, 'source', message),
+    code,
+  }))
+}
 
 async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
   const read = await readGroups(link)
