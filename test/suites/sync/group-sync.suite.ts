@@ -15,13 +15,16 @@ import {
   platformaticGroupReader,
 } from '../../support/clients/group-reader.ts'
 import { eventually } from '../../support/eventually.ts'
+import { JavaDriver } from '../../support/java/driver.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
+import { openedFor } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { kcatMayAuthenticate } from '../../support/scenarios/destination.ts'
 import { waitUntilInSync } from '../../support/scenarios/equality.ts'
 import { assertHandedOver } from '../../support/scenarios/handed-over.ts'
 import { type MirrorFixture, startMirrorFixture } from '../../support/scenarios/mirror-fixture.ts'
 import { consumerGroupsMove, groupSiteOf } from '../../support/scenarios/moving-groups.ts'
+import { TopicSide } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java', 'kcat', 'python')
 const groupFilters = [
@@ -145,8 +148,15 @@ test('a group that is in use here is left alone and listed; an excluded one is n
   ok((await here).length >= 31)
 })
 
-test('groups keep their configs and last transactional commits, and pass the markers of a stop', { skip }, async () => {
+test('groups keep their configs and last transactional commits, and pass the markers of a stop', { skip }, async t => {
   // Only one link may sync a group.
   await fixture.link.alter({ 'consumer.offset.sync.enable': 'false' })
-  await consumerGroupsMove(groupSiteOf(fixture))
+  // The fixture's driver has the source's version, and the admin commands need the clients of Kafka 4.3.
+  const driver = await openedFor(t).add(JavaDriver.start({ version: '4.3.1' }))
+  const site = groupSiteOf(fixture)
+  await consumerGroupsMove({
+    ...site,
+    there: new TopicSide(driver, site.there),
+    here: new TopicSide(driver, site.here),
+  })
 })
