@@ -1,5 +1,5 @@
 /** Lets each release in turn add a link and a mirror to one cluster, whose state and logs this version then opens. */
-import { doesNotMatch } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch } from 'node:assert/strict'
 import { assertHoldsExactly, readCommitted } from '../client-mode/committed-records.ts'
 import { eventually } from '../eventually.ts'
 import { JavaDriver } from '../java/driver.ts'
@@ -7,6 +7,7 @@ import { type Opened, settled } from '../opened.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { type Mode, startSite } from '../scenarios/site.ts'
 import { previousRelease, type Release, startUpgraded } from './previous-release.ts'
+import { missingFrom, servedSurface } from './public-surface.ts'
 
 const WAIT = { intervalMs: 300 }
 
@@ -23,6 +24,7 @@ export async function assertChainOpens(opened: Opened, mode: Mode, releases: rea
     const written = await readCommitted(there, topic)
     await eventually(() => assertHoldsExactly(here, topic, written), WAIT)
   }
+  const routes: string[] = []
   for (const release of releases) {
     node.root = await previousRelease(release)
     if (node.pid === undefined) await node.start()
@@ -31,9 +33,11 @@ export async function assertChainOpens(opened: Opened, mode: Mode, releases: rea
     const link = await eventually(() => MirrorLink.create(node, name, { bootstrap: there.bootstrap }), WAIT)
     await link.mirror(name)
     await assertMirroring(name)
+    routes.push(...(await servedSurface(node, [])).filter(item => item.startsWith('openapi ')))
     await node.stop()
   }
   await startUpgraded(node)
   await settled(releases.map(release => assertMirroring(`of-${release}`)))
+  deepStrictEqual(missingFrom(await servedSurface(node, []), routes), [])
   doesNotMatch(node.output, /state record cannot be read/)
 }

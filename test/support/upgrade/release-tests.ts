@@ -20,21 +20,20 @@ const scenarioOf =
       run(openedFor(t), await previousRelease(release), release),
     )
 
-/** These need no Kafka cluster. */
-export function testDataAndSurface(release: Release): void {
+export function testSurface(release: Release): void {
   const scenario = scenarioOf(release)
-  scenario(
-    `a standalone node is upgraded from ${release} after kill -9, with users and an exported tail`,
-    assertStandaloneUpgrade,
-  )
   scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
     assertSurfaceKept(root, release),
   )
 }
 
-/** Rolling upgrades and rollbacks, in each mode and with each feature that the release has. */
+/** Upgrades and rollbacks, in each mode and with each feature that the release has. */
 export function testUpgrades(release: Release): void {
   const scenario = scenarioOf(release)
+  scenario(
+    `a standalone node is upgraded from ${release} after kill -9, with users and an exported tail`,
+    assertStandaloneUpgrade,
+  )
   scenario(`two joined nodes are upgraded from ${release} one after the other`, assertJoinedUpgrade, 'java')
   if (isBeforeFormat3(release)) {
     scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
