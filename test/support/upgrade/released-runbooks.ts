@@ -1,6 +1,6 @@
 /**
  * Follows the runbooks of a release with this version. Both Kafka clusters deny access without an ACL, and Lockstep has
- * only the permissions that the release's `grants.sh` gave it.
+ * only the permissions that the release needed.
  */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { join } from 'node:path'
@@ -62,6 +62,9 @@ export class ReleasedRunbooks {
     const driver = await opened.add(JavaDriver.start({ version: '4.3.1' }))
     const start = (): Promise<KafkaSite> => startKafka(opened, driver, { security: 'SASL_PLAINTEXT' })
     const [source, destination] = await settled([start(), start()])
+    // A strict check of 0.4.0 needs this permission, which its manual lists but its plan does not grant.
+    if (isBefore(release, '0.5.0'))
+      await grant(source.cluster, source.side, allow('peer', ['TOPIC', '__consumer_offsets'], 'DESCRIBE'))
     const site = await opened.add(PlanSite.open(destination.cluster))
     for (const user of ['admin', 'peer', 'lockstep'] as const)
       await writeProperties(join(site.folder, `${user}.properties`), javaProperties(authOf(user)))
