@@ -28,8 +28,8 @@ const NODE_PERMISSIONS = [
   [2, '*', 3, [5, 11, 7, 8, 10, 3, 6]],
   // WRITE
   [2, '__lockstep', 4, [4]],
-  // READ
-  [3, '*', 3, [3]],
+  // READ, ALTER_CONFIGS
+  [3, '*', 3, [3, 11]],
   // DESCRIBE
   [5, '__lockstep', 3, [8]],
 ] as const
