@@ -26,3 +26,6 @@ test(`a cutover ends in time and leaves a cluster writable after two changes (LO
   for (let round = 0; round < pairs; round++)
     await run({ state: pick(STATES, random), changes: [pick(CHANGE_NAMES, random), pick(CHANGE_NAMES, random)] })
 })
+
+test('a cutover completes if the link reconnects to a source whose records are all deleted', () =>
+  run({ state: 'DRAINING', changes: ['delete records', 'reconnect the link'] }))

@@ -411,6 +411,9 @@ export class FakeSource implements SourceClusterFactory {
     if (source.epochEnd && requestedEpoch <= source.epochEnd.epoch) return source.epochEnd
     const headers = source.batches.map(batch => readBatchHeader(batch, 0))
     const upTo = headers.filter(header => header.leaderEpoch <= requestedEpoch).at(-1)
+    // Kafka knows its current epoch even if all records of that epoch are deleted.
+    if (!upTo && requestedEpoch === source.leaderEpoch)
+      return { epoch: requestedEpoch, endOffset: source.highWatermark }
     if (!upTo || requestedEpoch > source.leaderEpoch) return { epoch: -1, endOffset: -1 }
     return { epoch: upTo.leaderEpoch, endOffset: upTo.lastOffset + 1 }
   }
