@@ -29,3 +29,8 @@ test(`a cutover ends in time and leaves a cluster writable after two changes (LO
 
 test('a cutover completes if the link reconnects to a source whose records are all deleted', () =>
   run({ state: 'DRAINING', changes: ['delete records', 'reconnect the link'] }))
+
+test("a cutover ends in time and reports its block while an operator's promote waits", async () => {
+  for (const change of ['leave a transaction open', 'delete the ALLOW'] as const)
+    await run({ state: 'DRAINING', changes: ['promote the mirror', change] })
+})

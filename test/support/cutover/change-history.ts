@@ -187,7 +187,12 @@ async function assertWritable(site: ChangingSite, { changes }: History, ended?: 
     const isChanged = topic === site.topics[0]
     // The administrator may have deleted the one copy that was writable.
     const wasDeleted = atSource === undefined || (here === undefined && ended?.blockedTopics.includes(topic))
-    ok(atSource || here || (isChanged && wasDeleted), `${topic} is writable on neither cluster`)
+    // An operator's own promote has no timeout. While it waits, the cutover must keep the block and report it.
+    const awaitsPromote =
+      changes.includes('promote the mirror') &&
+      changes.some(name => name === 'leave a transaction open' || name === 'delete the ALLOW') &&
+      ended?.blockedTopics.includes(topic)
+    ok(atSource || here || (isChanged && (wasDeleted || awaitsPromote)), `${topic} is writable on neither cluster`)
     const isOperatorsChoice = isChanged && changes.some(name => /the DENY|promote the|mirror over/.test(name))
     ok(!(atSource && here) || isOperatorsChoice || !ended, `${topic} is writable on both clusters`)
   }
