@@ -5,7 +5,15 @@ import { MirrorLink } from '../../scenarios/mirror-link.ts'
 import type { TopicSide } from '../../scenarios/topic-side.ts'
 import { searchTimes } from '../topic-run.ts'
 import type { MirrorRun } from './mirror-run.ts'
-import { differences, type Evidence, type Finding, type Replica, type View, violations } from './oracle.ts'
+import {
+  differences,
+  type Evidence,
+  type Finding,
+  type Replica,
+  rememberHeld,
+  type View,
+  violations,
+} from './oracle.ts'
 import { FIRST_NODE_ID, replicaFolders, type Site } from './site.ts'
 
 type Views = Readonly<Record<string, View>>
@@ -47,8 +55,10 @@ export async function audit(site: Site, runs: readonly MirrorRun[]): Promise<Map
     if (judge(run, violations).length + judge(run, differences).length > 0) await readEvents(site, run)
     for (const finding of judge(run, violations)) run.report(finding)
     const left = judge(run, differences)
-    for (const partition of run.partitions.keys())
-      for (const [offset] of evidenceOf(run, partition)?.mirror.rows ?? []) run.pastOf(partition).held.add(offset)
+    for (const partition of run.partitions.keys()) {
+      const seen = evidenceOf(run, partition)
+      if (seen) rememberHeld(seen)
+    }
     return [run, left] as const
   })
   return new Map(unsettled.filter(([, left]) => left.length > 0))

@@ -88,6 +88,15 @@ const policyOf = ({ history }: Evidence): string => history.configs['cleanup.pol
 
 const committedOf = (ledger: Ledger) => [...ledger].filter(([, { transaction }]) => transaction.outcome === 'committed')
 
+/** A consumer can read client mode's fillers before they are deleted. The mirror never had the records there. */
+export function rememberHeld({ mode, mirror, ledger, past }: Evidence): void {
+  for (const [offset, key, value] of mirror.rows ?? []) {
+    const written = ledger.get(offset)
+    const isFiller = mode === 'client' && value === null && (written?.value !== null || written.key !== key)
+    if (!isFiller) past.held.add(offset)
+  }
+}
+
 /** Infinity if the mirror does not apply this limit itself. */
 function limitOf(seen: Evidence, name: 'retention.ms' | 'retention.bytes'): number {
   const { history, sourceConfigs, stop } = seen
@@ -183,6 +192,14 @@ function* foreignRecords(
     yield { kind: 'foreign', text: `${holder} has ${JSON.stringify(foreign)}, which the source did not commit` }
 }
 
+/**
+ * A source's marker has the broker's time, which is later than that of an aged record. It shows as an offset without a
+ * record behind a transactional one. Client mode copies no markers, and must keep its own from ending a search.
+ */
+const hasDeletedMarker = ({ mode, ledger, mirror }: Evidence): boolean =>
+  mode !== 'client' &&
+  ledger.entries().some(([at, { producer }]) => producer !== undefined && at + 1 < mirror.start && !ledger.has(at + 1))
+
 /** Like the source, a search returns the first record at or after its time, or a marker or removable record before it. */
 function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Generator<Finding> {
   const { ledger, mirror, times } = seen
@@ -194,6 +211,7 @@ function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Gen
     const isBlind =
       seen.isLedByKafka &&
       (policyOf(seen).includes('compact') ||
+        hasDeletedMarker(seen) ||
         ledger.entries().some(([at, one]) => at < mirror.start && one.timestamp >= time))
     const isLate = first !== undefined && (found < 0 ? !isBlind : found > first)
     if (isLate || (read.get(found) ?? time) < time)

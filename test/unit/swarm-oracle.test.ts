@@ -1,0 +1,45 @@
+/** What the swarm's oracle accepts after a log's first records are gone, each beside a case that it must refuse. */
+import { deepEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { digestOf, type Evidence, type Row, rememberHeld, violations } from '../support/differential/swarm/oracle.ts'
+
+const rowAt = (offset: number): Row => [offset, 'key', digestOf('value'), 1000 + offset]
+
+/** Offset 2 is the marker of a transaction. Both logs begin at `start`, and the mirror has its own retention. */
+function evidence(mode: Evidence['mode'], start: number): Evidence {
+  const offsets = [0, 1, 3, 4]
+  const written = { key: 'key', value: 'value', producer: 0, transaction: { outcome: 'committed' } }
+  return {
+    mode,
+    history: { configs: {}, mirrorConfigs: {}, link: { configs: { 'topic.config.sync.include': 'segment.ms' } } },
+    ledger: new Map(offsets.map(offset => [offset, { ...written, timestamp: 1000 + offset }])),
+    past: { firstOffset: 0, held: new Set() },
+    source: { start, end: 5 },
+    mirror: { start, end: 5, rows: offsets.filter(offset => offset >= start).map(rowAt) },
+    isLedByKafka: true,
+    times: [1004],
+    replicas: new Map(),
+    events: [],
+    nowMs: 2000,
+  } as unknown as Evidence
+}
+
+const kindsOf = (seen: Evidence) => Array.from(violations(seen), ({ kind }) => kind)
+
+// Seed 1016435721, with 25 histories in client mode.
+test('a mirror may delete a filler that a consumer has read, but not a record', () => {
+  const afterReading = (row: Row) => {
+    const seen = evidence('client', 3)
+    rememberHeld({ ...seen, mirror: { ...seen.mirror, rows: [row] } })
+    return kindsOf(seen)
+  }
+  deepEqual([afterReading([0, null, null, 0]), afterReading(rowAt(0))], [[], ['deleted']])
+})
+
+// Seed 864701096, with 25 histories in joined mode.
+test("only a Kafka leader may end a search at the source's deleted marker", () => {
+  const findingNothing = (seen: Evidence) => kindsOf({ ...seen, mirror: { ...seen.mirror, found: [-1] } })
+  deepEqual(findingNothing(evidence('joined', 3)), [])
+  for (const seen of [evidence('joined', 2), evidence('client', 3), { ...evidence('joined', 3), isLedByKafka: false }])
+    deepEqual(findingNothing(seen), ['search'])
+})
