@@ -149,18 +149,18 @@ test("a Kafka 3.9 cluster without a protocol map is joined, under ids that are n
   match(report, /Checks The files have passed .*exit 0$/)
 })
 
-test('a plan writes as many nodes as it states', { skip }, async () => {
-  for (const [purpose, count] of [
-    ['migration', 1],
-    ['disaster-recovery', 2],
+test('a plan writes as many nodes as it states, and always node.properties', { skip }, async () => {
+  for (const [purpose, count, files] of [
+    ['migration', 1, ['node.properties']],
+    ['disaster-recovery', 2, ['node-1.properties', 'node-2.properties', 'node.properties']],
   ] as const) {
     const options = `--for ${purpose} --directory ${purpose} -o json 2> /dev/null`
     const plan = JSON.parse(await site.run(`${from(kerberized.bootstrap, 'orders')} ${to(bare.bootstrap)} ${options}`))
     const names = await readdir(join(site.folder, purpose))
     const { replicas } = parse(await site.read(`${purpose}/values.yaml`))[plan.mode]
     deepStrictEqual(
-      [plan.nodes.count, names.filter(name => /^node/.test(name)).length, replicas],
-      [count, count, count],
+      [plan.nodes.count, names.filter(name => /^node/.test(name)).sort(), replicas],
+      [count, files, count],
     )
   }
 })
