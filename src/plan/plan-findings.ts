@@ -59,7 +59,7 @@ function ofFiles({ check, request, destination }: Facts): Finding[] {
       'WARNING',
       'chart',
       check.chartProblems,
-      list => `The plan has no values.yaml, because the Helm chart would refuse it: ${list}.`,
+      list => `The Helm chart would refuse the plan's values.yaml: ${list}.`,
     ),
   ]
 }

@@ -46,7 +46,7 @@ export interface FileCheck {
   readonly skipped: string | undefined
   /** The hidden broker properties that the operator has yet to copy. */
   readonly uncopied: readonly string[]
-  /** Why Helm would refuse the values. The plan then writes none. */
+  /** Why Helm would refuse the values. The runbook then does not offer the chart. */
   readonly chartProblems: readonly string[]
 }
 

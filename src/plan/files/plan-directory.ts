@@ -41,7 +41,7 @@ export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<Wri
     return {
       'RUNBOOK.md': runbook(plan, uninstall),
       'links.yaml': linksFile(plan),
-      'values.yaml': plan.check.chartProblems.length === 0 && formatYaml(helm.values, helm.comment),
+      'values.yaml': formatYaml(helm.values, helm.comment),
       'grants.sh': sidesToGrant(plan).length > 0 && grantScript(plan),
       'uninstall.sh': uninstall?.text,
     }

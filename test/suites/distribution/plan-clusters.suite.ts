@@ -165,6 +165,18 @@ test('a plan writes as many nodes as it states, and always node.properties', { s
   }
 })
 
+test('a plan writes values.yaml even if the chart would refuse it, and warns', { skip }, async t => {
+  const [port = 0] = await freePorts(1)
+  const name = 'A_LISTENER_WITH_A_LONG_NAME'
+  const properties = { 'listener.security.protocol.map': `CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,${name}:PLAINTEXT` }
+  const cluster = await KafkaCluster.start({ version, listeners: { [name]: port }, properties })
+  t.after(() => cluster.close())
+  const options = `--mode joined --directory long ${await nodeOption()}`
+  const report = await outcome(`${from(kerberized.bootstrap, 'orders')} ${to(cluster.bootstrap)} ${options}`)
+  match(report, /The Helm chart would refuse the plan's values\.yaml: listeners.*exit 0$/)
+  match(await site.read('long/values.yaml'), new RegExp(name))
+})
+
 test('a Kerberos listener leads to client mode, and fails a plan for joined mode', { skip }, async () => {
   const command = `${from(bare.bootstrap, 'events')} ${to(kerberized.bootstrap)} --for disaster-recovery`
   match(await outcome(`${command} --directory kerberos`), /Mode client\. .*GSSAPI is not supported.*exit 0$/)
