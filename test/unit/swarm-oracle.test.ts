@@ -1,7 +1,14 @@
 /** What the swarm's oracle accepts after a log's first records are gone, each beside a case that it must refuse. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { digestOf, type Evidence, type Row, rememberHeld, violations } from '../support/differential/swarm/oracle.ts'
+import {
+  digestOf,
+  type Evidence,
+  type Row,
+  rememberHeld,
+  rememberSegments,
+  violations,
+} from '../support/differential/swarm/oracle.ts'
 
 const rowAt = (offset: number): Row => [offset, 'key', digestOf('value'), 1000 + offset]
 
@@ -26,6 +33,8 @@ function evidence(mode: Evidence['mode'], start: number): Evidence {
 
 const kindsOf = (seen: Evidence) => Array.from(violations(seen), ({ kind }) => kind)
 
+const findingNothing = (seen: Evidence) => kindsOf({ ...seen, mirror: { ...seen.mirror, found: [-1] } })
+
 // Seed 1016435721, with 25 histories in client mode.
 test('a mirror may delete a filler that a consumer has read, but not a record', () => {
   const afterReading = (row: Row) => {
@@ -38,8 +47,18 @@ test('a mirror may delete a filler that a consumer has read, but not a record', 
 
 // Seed 864701096, with 25 histories in joined mode.
 test("only a Kafka leader may end a search at the source's deleted marker", () => {
-  const findingNothing = (seen: Evidence) => kindsOf({ ...seen, mirror: { ...seen.mirror, found: [-1] } })
   deepEqual(findingNothing(evidence('joined', 3)), [])
   for (const seen of [evidence('joined', 2), evidence('client', 3), { ...evidence('joined', 3), isLedByKafka: false }])
     deepEqual(findingNothing(seen), ['search'])
+})
+
+test('a deleted marker excuses a search only until an audit has seen that its segment is gone', () => {
+  const twoAudits = (base: number) => {
+    const seen = { ...evidence('joined', 3), replicas: new Map([[1, { base, end: 5, rows: [3, 4].map(rowAt) }]]) }
+    const first = findingNothing(seen)
+    rememberSegments(seen)
+    return [first, findingNothing(seen)]
+  }
+  deepEqual(twoAudits(2), [[], []])
+  deepEqual(twoAudits(3), [[], ['search']])
 })

@@ -11,6 +11,7 @@ import {
   type Finding,
   type Replica,
   rememberHeld,
+  rememberSegments,
   type View,
   violations,
 } from './oracle.ts'
@@ -30,7 +31,7 @@ export async function readReplicas(site: Site, views: Views): Promise<Map<string
   const read = await site.mirror.call<Replica[]>('replica-records', { replicas: folders })
   const byPartition = new Map(Object.keys(views).map(name => [name, new Map<number, Replica>()]))
   for (const [index, { name, id }] of places.entries())
-    byPartition.get(name)?.set(id, read[index] ?? { end: 0, rows: [] })
+    byPartition.get(name)?.set(id, read[index] ?? { base: 0, end: 0, rows: [] })
   return byPartition
 }
 
@@ -57,7 +58,9 @@ export async function audit(site: Site, runs: readonly MirrorRun[]): Promise<Map
     const left = judge(run, differences)
     for (const partition of run.partitions.keys()) {
       const seen = evidenceOf(run, partition)
-      if (seen) rememberHeld(seen)
+      if (!seen) continue
+      rememberHeld(seen)
+      rememberSegments(seen)
     }
     return [run, left] as const
   })

@@ -26,6 +26,8 @@ export interface View {
 }
 
 export interface Replica {
+  /** The base offset of the first segment, which can be below the log start offset. */
+  readonly base: number
   readonly end: number
   readonly rows: readonly Row[]
 }
@@ -38,6 +40,8 @@ export interface Past {
   readonly held: Set<number>
   /** Set if the mirror was cut off from its source: the log end offset that all its replicas had then. */
   finalEnd?: number
+  /** The lowest base of the replicas at the previous audit. A segment can be deleted between a search and its audit. */
+  base?: number
 }
 
 export interface Evidence {
@@ -95,6 +99,13 @@ export function rememberHeld({ mode, mirror, ledger, past }: Evidence): void {
     const isFiller = mode === 'client' && value === null && (written?.value !== null || written.key !== key)
     if (!isFiller) past.held.add(offset)
   }
+}
+
+const lowestBase = ({ replicas }: Evidence): number =>
+  replicas.size > 0 ? Math.min(...replicas.values().map(({ base }) => base)) : 0
+
+export function rememberSegments(seen: Evidence): void {
+  seen.past.base = lowestBase(seen)
 }
 
 /** Infinity if the mirror does not apply this limit itself. */
@@ -196,9 +207,14 @@ function* foreignRecords(
  * A source's marker has the broker's time, which is later than that of an aged record. It shows as an offset without a
  * record behind a transactional one. Client mode copies no markers, and must keep its own from ending a search.
  */
-const hasDeletedMarker = ({ mode, ledger, mirror }: Evidence): boolean =>
-  mode !== 'client' &&
-  ledger.entries().some(([at, { producer }]) => producer !== undefined && at + 1 < mirror.start && !ledger.has(at + 1))
+function storesDeletedMarker(seen: Evidence): boolean {
+  const { mode, ledger, mirror, past } = seen
+  const base = Math.min(past.base ?? 0, lowestBase(seen))
+  const firstTransactional = ledger.entries().find(([, { producer }]) => producer !== undefined)?.[0] ?? Infinity
+  for (let offset = Math.max(base, firstTransactional); offset < mirror.start; offset++)
+    if (!ledger.has(offset)) return mode !== 'client'
+  return false
+}
 
 /** Like the source, a search returns the first record at or after its time, or a marker or removable record before it. */
 function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Generator<Finding> {
@@ -211,7 +227,7 @@ function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Gen
     const isBlind =
       seen.isLedByKafka &&
       (policyOf(seen).includes('compact') ||
-        hasDeletedMarker(seen) ||
+        storesDeletedMarker(seen) ||
         ledger.entries().some(([at, one]) => at < mirror.start && one.timestamp >= time))
     const isLate = first !== undefined && (found < 0 ? !isBlind : found > first)
     if (isLate || (read.get(found) ?? time) < time)

@@ -15,8 +15,11 @@ import { writeSecretKey } from '../../security/secret-key-file.ts'
 import type { Configs } from './options.ts'
 import type { Fault, SitePlan } from './plan.ts'
 
-/** The newest release with Kafka's test plugin for tiered storage. */
-const VERSION = '4.3.1'
+/**
+ * The newest release with Kafka's test plugin for tiered storage. In older ones, a new leader can count tiered segments
+ * twice, and then deletes records within `retention.bytes` (KAFKA-20732).
+ */
+const VERSION = '4.3.2'
 export const FIRST_NODE_ID = 1001
 /** Seven processes start at once, often on a busy machine. */
 const START_MS_MAX = 240_000

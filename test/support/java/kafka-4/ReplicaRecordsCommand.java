@@ -53,7 +53,7 @@ public final class ReplicaRecordsCommand implements Command {
         TreeMap<Long, ArrayNode> rows = new TreeMap<>();
         long end = 0;
         for (Path segment : segments) {
-            end = Math.max(end, Long.parseLong(segment.getFileName().toString().substring(0, 20)));
+            end = Math.max(end, baseOf(segment));
             for (var batch : MemoryRecords.readableRecords(ByteBuffer.wrap(Files.readAllBytes(segment))).batches()) {
                 end = Math.max(end, batch.nextOffset());
                 if (batch.isControlBatch()) continue;
@@ -63,8 +63,13 @@ public final class ReplicaRecordsCommand implements Command {
             }
         }
         ObjectNode replica = Driver.JSON.createObjectNode().put("end", end);
+        replica.put("base", segments.stream().mapToLong(ReplicaRecordsCommand::baseOf).min().orElse(0));
         replica.putArray("rows").addAll(rows.values());
         return replica;
+    }
+
+    private static long baseOf(Path segment) {
+        return Long.parseLong(segment.getFileName().toString().substring(0, 20));
     }
 
     private static String text(ByteBuffer bytes) {
