@@ -7,7 +7,7 @@ export function exitWithUsage(usage: string, problem: string): never {
   process.exit(2)
 }
 
-function exitAfterHelp(usage: string): void {
+export function exitAfterHelp(usage: string): void {
   if (!process.argv.includes('--help')) return
   console.log(usage)
   process.exit(0)
