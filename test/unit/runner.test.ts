@@ -1,11 +1,14 @@
 /** The test runner: its plan, its jobs, its pool of suites, the long run and the exploration. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { eventually } from '../support/eventually.ts'
 import { explore, propertyFiles, runWithSeed } from '../support/runner/exploration.ts'
 import { cellsNamedIn, promisedCells } from '../support/runner/guarantees.ts'
 import { runJob } from '../support/runner/job.ts'
@@ -22,6 +25,8 @@ import {
 } from '../support/runner/suite-plan.ts'
 import { runPool } from '../support/runner/suite-pool.ts'
 import { durationLine, secondsIn, secondsOf } from '../support/runner/suite-seconds.ts'
+
+const TEST_SCRIPT = join(import.meta.dirname, '../../scripts/test.ts')
 
 function scratchProject(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-runner-'))
@@ -66,7 +71,7 @@ test('a long run resumes after a fix with the suites that have failed or skipped
   const { folder, write, writeTests } = scratchProject(t)
   const names = ['sync/schemas', 'sync/acl-cidr', 'sync/acl-sync'] as const
   const resume = () =>
-    spawnSync(process.execPath, [join(import.meta.dirname, '../../scripts/test.ts'), '--long', '--resume', ...names], {
+    spawnSync(process.execPath, [TEST_SCRIPT, '--long', '--resume', ...names], {
       cwd: folder,
       encoding: 'utf8',
     })
@@ -206,6 +211,34 @@ test('a job that hangs is ended and fails', async t => {
   const { failed, output } = await runJob(job, scratchProject(t).folder)
   strictEqual(failed, 1)
   match(output, /job did not end in 0.1 s/)
+})
+
+test("an interrupted run ends its suite and the suite's servers, detached or not", async t => {
+  const { folder, writeTests } = scratchProject(t)
+  const sockets: Socket[] = []
+  const listener = createServer(socket => sockets.push(socket.resume())).listen(0, '127.0.0.1')
+  t.after(() => {
+    listener.close()
+    for (const socket of sockets) socket.destroy()
+  })
+  await once(listener, 'listening')
+  const server = `['-e', "net.connect(${(listener.address() as AddressInfo).port}, '127.0.0.1')"]`
+  writeTests(
+    fileOf('sync/schemas'),
+    `import { spawn } from 'node:child_process'
+    import { endGroupOnExit, startProcess } from '${import.meta.resolve('../support/child-process.ts')}'
+    test('waits', async () => {
+      await startProcess(process.execPath, ${server})
+      endGroupOnExit(spawn(process.execPath, ${server}, { detached: true }))
+      await new Promise(() => {})
+    })`,
+  )
+  const runner = spawn(process.execPath, [TEST_SCRIPT, 'sync/schemas'], { cwd: folder, stdio: 'ignore' })
+  t.after(() => runner.kill())
+  await eventually(async () => strictEqual(sockets.length, 2))
+  runner.kill('SIGINT')
+  deepStrictEqual(await once(runner, 'exit'), [1, null])
+  await eventually(async () => ok(sockets.every(({ closed }) => closed)))
 })
 
 test('an exploration shares its time evenly, runs everything once, and continues after a failure', async () => {

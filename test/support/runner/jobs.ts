@@ -11,14 +11,14 @@ const SUITE_PROCESS = join(import.meta.dirname, 'suite-process.ts')
 
 /**
  * The files of a shard import much the same code. In one process, all of them would take 2 GB and only one core. A file
- * belongs to the first shard that matches, and the longest shards come first.
+ * belongs to the first shard that matches. The longest shards come first, as far as that rule allows.
  */
 const UNIT_SHARDS: Readonly<Record<string, RegExp>> = {
   engine: /^src\/link\/tests\//,
-  destination: /^src\/destination\//,
-  interfaces: /^src\/(cli|rest|admin|ui|mirror-maker)\//,
   broker: /^src\/(broker|controller|coordinator|log|metadata|replica)\//,
+  interfaces: /^src\/(cli|rest|admin|ui|mirror-maker)\//,
   kafka: /^src\/(protocol|network|client|source)\//,
+  destination: /^src\/destination\//,
   link: /^src\/link\//,
   others: /./,
 }
