@@ -265,8 +265,9 @@ proof('every client writes through the mirrors, beside a producer at the source 
     ...place,
     topics: LOADED,
     read: topic => readNumbered(here, topic),
-    // Below the 1.5 s for which the source is frozen, so that every producer has a batch in flight then.
-    ...(process.env['LOCKSTEP_LIGHT_LOAD'] && { periodMs: 1400 }),
+    // Below the 1.5 s for which the source is frozen, so that every producer has a batch in flight then. A much
+    // shorter period takes most of a core, and the nodes then miss their heartbeats beside another suite.
+    periodMs: 1400,
   })
   await load.progress()
   for (const topic of [...LOADED, ABANDONED]) await sendNext(topic, 0, 1, 2, 3, 4, 5, 6)

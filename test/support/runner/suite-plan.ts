@@ -121,7 +121,6 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'joined/forwarding': {
     without:
       /keeps an operator's under either fence|node 1002 dies|is stopped and started|is rolled back resumes|are compacted|in the retry window|with both nodes dead/,
-    env: { LOCKSTEP_LIGHT_LOAD: '1' },
   },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
   'joined/joined-damage': { tests: /restarts at once with an empty volume|id of a Kafka broker/ },
