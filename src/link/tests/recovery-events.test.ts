@@ -3,8 +3,8 @@ import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textsOf } from '../../core/warnings.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
-import { commitAtSource } from '../fakes/groups-fixture.ts'
+import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 
 const LIMIT = { 'consumer.offset.rewind.max.ms': '200000' }
@@ -315,4 +315,37 @@ test('a group with members is named if its output is past the rewind limit', asy
   await fixture.pass(35)
   fixture.loseSource()
   match(warnings(await fixture.failOver()), /groups \(billing\) have committed may be missing/)
+})
+
+function reassignAway({ cluster }: RecoveryFixture, partition: number): void {
+  cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  cluster.fence.takenAway.add(`${cluster.topicNamed('orders')?.topicId}/${partition}`)
+}
+
+test('a failover lists the reset in a reassigned partition if the output has no mirror', async () => {
+  const fixture = await RecoveryFixture.start(AUTO_CREATE)
+  fixture.cluster.addTopic('new-invoices', 1)
+  workInto(fixture, 'new-invoices')
+  await fixture.pass(95)
+  reassignAway(fixture, 1)
+  for (const validateOnly of [true, false])
+    match(warnings(await fixture.failOver({ validateOnly })), /not rewound, .*: "billing" to 100 in partition 1\.$/m)
+  equal(fixture.offsetOf(), 400)
+})
+
+test('a failover without a recovery point warns of the groups in a reassigned partition too', async () => {
+  const fixture = new RecoveryFixture()
+  await fixture.start()
+  for (const topic of ['invoices', 'orders']) fixture.source.addTopic(topic, 2)
+  fixture.source.stalled.add('invoices')
+  fixture.write('invoices', 100)
+  commitAtSource(fixture, 'archive', { 'orders/0': 0 })
+  commitAtSource(fixture, 'billing', { 'orders/1': fixture.write('orders', 100) })
+  await fixture.engine.createLink(linkRequest('west', syncing), { validateOnly: false, validateLink: true })
+  for (const topic of ['invoices', 'orders']) await fixture.engine.createMirror('west', mirrorRequest(topic))
+  await fixture.pass(65)
+  reassignAway(fixture, 1)
+  for (const validateOnly of [true, false])
+    match(warnings(await fixture.failOver({ validateOnly })), /no recovery point: "billing"\. Their output may be/)
+  equal(fixture.offsetOf(), 100)
 })

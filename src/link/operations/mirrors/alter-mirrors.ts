@@ -263,7 +263,7 @@ async function prepareFailover(
   const reports = [
     (row: AlterMirrorRow) => report(row, sets.groupsOfCut(row.mirrorTopicName)),
     plan && (await reportRecovery(context, link.linkId, plan, sets.groupsOfCut)),
-    reportUnrewound(context, link, { ...request, topics }),
+    reportUnrewound(context, link, { ...request, topics }, plan),
     request.validateOnly ? suggestProgressTopics(context, link.linkId, topics) : undefined,
     withSchemas,
   ]

@@ -119,6 +119,7 @@ export function reportUnrewound(
   { desired, destination, runtime }: Context,
   link: LinkRecord,
   request: RecoveryRequest,
+  plan: RecoveryPlan | undefined,
 ): RowReport {
   const configs = runtime(link.linkId)?.configs
   const syncs = configs?.must('consumer.offset.sync.enable')
@@ -129,7 +130,8 @@ export function reportUnrewound(
   }
   const topics = new Set(request.topics)
   const running = new Set(request.topics.filter(topic => desired.mirror(link.linkId, topic)?.state !== 'STOPPED'))
-  const ofTopics = uncoveredGroupWarnings(desired, link, { topics, isSkipped })
+  const point = plan && { timeMs: plan.choice?.pointMs, heldBackBy: plan.heldBackBy }
+  const ofTopics = uncoveredGroupWarnings(desired, link, { topics, point, isSkipped })
   return row => {
     if (!running.has(row.mirrorTopicName) || row.errorCode !== null) return row
     const isIgnored = request.useRecoveryPoint && !(syncs && row.recovery)
