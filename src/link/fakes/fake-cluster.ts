@@ -250,6 +250,7 @@ export class FakeCluster {
       openNodeLog: async (topicId, partition) => {
         const name = this.topics.get(topicId)?.name ?? ''
         if (this.unreachable.has(name)) throw new Error(`the node that leads ${name}-${partition} does not answer`)
+        if (this.fence.takenAway.has(`${topicId}/${partition}`)) throw new Error(`no node leads ${name}-${partition}`)
         return await open(topicId, partition)
       },
       openLog,

@@ -349,3 +349,21 @@ test('a failover without a recovery point warns of the groups in a reassigned pa
     match(warnings(await fixture.failOver({ validateOnly })), /no recovery point: "billing"\. Their output may be/)
   equal(fixture.offsetOf(), 100)
 })
+
+test('a reassigned partition does not stop the sync or the upkeep of the offsets in the others', async () => {
+  const fixture = await RecoveryFixture.start()
+  reassignAway(fixture, 0)
+  await fixture.start()
+  await fixture.pass(65)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'FAILED')
+  fixture.loseSource()
+  fixture.cluster.groups.delete('billing')
+  await fixture.pass(65)
+  equal(fixture.offsetOf(), 100)
+  fixture.source.failure = undefined
+  await fixture.pass(65)
+  commitAtSource(fixture, 'billing', { 'orders/0': 1007, 'orders/1': 60 })
+  for (const validateOnly of [true, false])
+    doesNotMatch(warnings(await fixture.failOver({ validateOnly })), /final offset sync/)
+  equal(fixture.offsetOf(), 60)
+})

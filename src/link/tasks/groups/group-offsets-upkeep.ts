@@ -58,7 +58,9 @@ export async function keepGroupOffsets(
   if (rows.length === 0) return []
   const byTopic = Map.groupBy(rows, row => row.topic)
   const { logs } = await abortable(
-    logsOf(destination, topics, ({ topic }) => byTopic.get(topic)),
+    logsOf(destination, topics, ({ topic, topicId }) =>
+      byTopic.get(topic)?.filter(({ partition }) => !destination.fence?.isTakenAway(topicId, partition)),
+    ),
     signal,
   )
   const errors: TaskError[] = []

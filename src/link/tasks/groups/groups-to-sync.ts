@@ -84,7 +84,13 @@ export async function groupsToSync(
     firstCommits?.bound(source, { rewindMaxMs: parts.states.points.kept.rewindMaxMs, isMirrored, signal }),
   ])
   const topics = of.topics.filter(({ topic }) => confirmed.names.has(topic))
-  const { logs, failed } = await logsOf(parts.destination, { ...of, topics }, topic => used.get(topic.remoteTopic))
+  // No node can read a reassigned partition. The round omits it only once it has failed, because it would otherwise
+  // conclude that the source has deleted the partition's offsets.
+  const isGivenUp = ({ topic, topicId }: SyncedTopic, partition: number): boolean =>
+    !of.isSynced(topic, partition) && parts.destination.fence?.isTakenAway(topicId, partition) === true
+  const { logs, failed } = await logsOf(parts.destination, { ...of, topics }, topic =>
+    used.get(topic.remoteTopic)?.filter(({ partition }) => !isGivenUp(topic, partition)),
+  )
   const byRemoteName = new Map(topics.map(topic => [topic.remoteTopic, topic]))
   const groups = [...found.offsets].map(([sourceGroup, committed]) =>
     toSync(parts, { sourceGroup, committed, byRemoteName, logs, read, firstCommits, topicType: of.topicType }),
