@@ -6,6 +6,9 @@ import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
+import { DesiredState } from '../state/desired-state.ts'
+import { decodeStateRecord } from '../state/records/record-codec.ts'
+import { uncoveredGroupWarnings } from '../tasks/recovery/uncovered-groups.ts'
 
 const LIMIT = { 'consumer.offset.rewind.max.ms': '200000' }
 const AUTO_CREATE = {
@@ -322,11 +325,21 @@ function reassignAway({ cluster }: RecoveryFixture, partition: number): void {
   cluster.fence.takenAway.add(`${cluster.topicNamed('orders')?.topicId}/${partition}`)
 }
 
+/** The kill switch has only the stored state. */
+function killSwitchWarning({ cluster }: RecoveryFixture): string {
+  const state = new DesiredState()
+  for (const stored of cluster.stateRecords) state.apply(decodeStateRecord(stored))
+  const link = state.linkByName('west')
+  ok(link)
+  return uncoveredGroupWarnings(state, link, { topics: new Set(['invoices', 'orders']) }).get('orders') ?? ''
+}
+
 test('a failover lists the reset in a reassigned partition if the output has no mirror', async () => {
   const fixture = await RecoveryFixture.start(AUTO_CREATE)
   fixture.cluster.addTopic('new-invoices', 1)
   workInto(fixture, 'new-invoices')
   await fixture.pass(95)
+  match(killSwitchWarning(fixture), /"billing" to 100 in partition 1/)
   reassignAway(fixture, 1)
   for (const validateOnly of [true, false])
     match(warnings(await fixture.failOver({ validateOnly })), /not rewound, .*: "billing" to 100 in partition 1\.$/m)
@@ -344,6 +357,7 @@ test('a failover without a recovery point warns of the groups in a reassigned pa
   await fixture.engine.createLink(linkRequest('west', syncing), { validateOnly: false, validateLink: true })
   for (const topic of ['invoices', 'orders']) await fixture.engine.createMirror('west', mirrorRequest(topic))
   await fixture.pass(65)
+  match(killSwitchWarning(fixture), /no recovery point: "archive", "billing"/)
   reassignAway(fixture, 1)
   for (const validateOnly of [true, false])
     match(warnings(await fixture.failOver({ validateOnly })), /no recovery point: "billing"\. Their output may be/)

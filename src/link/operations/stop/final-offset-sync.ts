@@ -131,7 +131,7 @@ export async function previewOffsetsForFailover(
       downgrade(behind, { state: 'STALE', reason: 'the source has a newer commit; a failover syncs it first' })
     }
     if (problem === undefined) return withGroups(row, [...groups.values()], [])
-    downgrade([...groups.keys()], { state: 'STALE', reason: 'the source cannot be read' })
+    downgrade([...groups.keys()], { state: 'STALE', reason: 'a final offset sync is not possible now' })
     const stale = [...groups.values()]
     return withGroups(row, stale, failureWarning(`A final offset sync is not possible now (${problem}).`, stale, ofCut))
   }

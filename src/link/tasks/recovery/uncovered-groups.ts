@@ -7,6 +7,7 @@ import { commitAt } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { pointText, type RecoveryPoint, recoveryPointOf } from './round-list.ts'
+import { unmirroredIdsOf } from './unmirrored-topics.ts'
 
 export const NAMED_OFFSETS_MAX = 100
 
@@ -14,7 +15,7 @@ interface UncoveredQuery {
   readonly topics: ReadonlySet<string>
   /** The mirror topics whose recovery point counts. Default: `topics`. */
   readonly outputs?: ReadonlySet<string>
-  /** A failover's recovery point, which also counts the selected topics that have no mirror. */
+  /** A failover's recovery point. Default: the stored one of `outputs` and of the selected topics without a mirror. */
   readonly point?: RecoveryPoint | undefined
   readonly isSkipped?: ((group: string, topic: string, partition: number) => boolean) | undefined
 }
@@ -28,14 +29,17 @@ interface LeftOffset {
 export function uncoveredGroupWarnings(
   state: DesiredState,
   { linkId, configs }: LinkRecord,
-  { topics, outputs = topics, point, isSkipped }: UncoveredQuery,
+  { topics, outputs = topics, point: ofFailover, isSkipped }: UncoveredQuery,
 ): Map<string, string> {
   if (new LinkConfigs(configs).must(REWIND_KEY) === 0) return new Map()
   const mirrors = state.mirrorsOf(linkId).filter(({ mirrorTopic }) => outputs.has(mirrorTopic))
-  const { timeMs: storedMs = point?.timeMs } = recoveryPointOf(state.recovery(linkId)?.rounds ?? [], mirrors)
+  const rounds = state.recovery(linkId)?.rounds ?? []
+  const unmirrored = unmirroredIdsOf(rounds).map(topicId => ({ topicId, mirrorTopic: '' }))
+  const point = ofFailover ?? recoveryPointOf(rounds, [...mirrors, ...unmirrored])
+  const { timeMs: storedMs = point.timeMs } = recoveryPointOf(rounds, mirrors)
   // Each point can leave out a topic that the other counts, so only the older one repeats all missing output.
-  const timeMs = storedMs === undefined ? undefined : Math.min(storedMs, point?.timeMs ?? storedMs)
-  const hasNoPoint = point !== undefined && point.timeMs === undefined && point.heldBackBy.length > 0
+  const timeMs = storedMs === undefined ? undefined : Math.min(storedMs, point.timeMs ?? storedMs)
+  const hasNoPoint = point.timeMs === undefined && point.heldBackBy.length > 0
   const left = state
     .groupsWrittenBy(linkId)
     .flatMap(group => state.groupOffsets(linkId, group).map(own => ({ group, own })))

@@ -23,6 +23,10 @@ const idOf = (name: string): Uuid =>
 
 export const isUnmirroredId = (id: Uuid): boolean => id.startsWith(PREFIX)
 
+export const unmirroredIdsOf = (rounds: readonly RecoveryRound[]): Uuid[] => [
+  ...new Set(rounds.flatMap(({ lagging }) => [...lagging].filter(isUnmirroredId))),
+]
+
 /** Stands for the topics of a listing that has not succeeded. */
 export const UNLISTED: Uuid = idOf('')
 
@@ -54,8 +58,7 @@ export class UnmirroredTopics {
 
   /** Those that one of these rounds lacks. */
   membersOf(rounds: readonly RecoveryRound[]): RoundMember[] {
-    const ids = new Set(rounds.flatMap(({ lagging }) => [...lagging].filter(isUnmirroredId)))
-    return [...ids].map(topicId => ({
+    return unmirroredIdsOf(rounds).map(topicId => ({
       topicId,
       mirrorTopic: this.#names.get(topicId) ?? '(a source topic without a mirror)',
     }))
