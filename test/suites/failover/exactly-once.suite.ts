@@ -17,6 +17,8 @@ const skip = skipWithout('java')
 const seed = chosenSeed()
 /** More banks overload two cores. */
 const BANKS_MAX = 5
+/** One wave may take as long as the runner allows a test. */
+const WAVE_MS_MAX = 8 * 60_000
 /** The waves take these in turn. The short form has only the first. */
 const CONDITIONS: readonly Omit<WavePlan, 'banks'>[] = [
   { faults: { standalone: 'restarts', joined: 'none' }, hasTails: false },
@@ -33,10 +35,13 @@ type Result = Outcome & { readonly wave: number; readonly fault: NodeFault }
 const sets: Result[] = []
 const controls: Result[] = []
 
-before(async () => {
+const banks = Math.ceil(chosenRounds(20) / MODES.length)
+
+before(runWaves, { timeout: Math.ceil(banks / BANKS_MAX) * WAVE_MS_MAX })
+
+async function runWaves(): Promise<void> {
   if (skip) return
   console.log(`seed ${seed}`)
-  const banks = Math.ceil(chosenRounds(20) / MODES.length)
   for (let wave = Number(process.env['LOCKSTEP_FIRST_WAVE'] ?? 0); wave * BANKS_MAX < banks; wave++) {
     const conditions = CONDITIONS[wave % CONDITIONS.length]
     ok(conditions)
@@ -44,9 +49,9 @@ before(async () => {
     console.log(`wave ${wave}: ${JSON.stringify(plan)}`)
     for (const outcome of await runWave(plan, seededRandom(1000 * seed + wave)))
       (outcome.bank === CONTROL ? controls : sets).push({ ...outcome, wave, fault: plan.faults[outcome.mode] })
-    console.log(`so far: ${summaryOf(sets).join('; ')}`)
+    console.log(`after ${Math.round(process.uptime())} s: ${summaryOf(sets).join('; ')}`)
   }
-})
+}
 
 const nameOf = ({ wave, bank, mode }: Result): string => `seed ${seed}, wave ${wave}, ${bank}, ${mode}`
 const labelled = (result: Result, problems: readonly string[]): string[] =>
