@@ -139,7 +139,7 @@ const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
 const INTO_KAFKA_3 = { LOCKSTEP_DESTINATION_VERSION: '3.9.2' }
 const FULL_COPY = { LOCKSTEP_LOCAL_BYTES: 'all' }
 const TAILS = { LOCKSTEP_LOCAL_BYTES: '2048' }
-/** Under continuous load, a smaller limit would allow one batch in flight for all partitions together. */
+/** Under continuous load, a smaller limit would allow one batch in flight, and give every batch its own segment. */
 const BUSY_TAILS = { LOCKSTEP_LOCAL_BYTES: '32768' }
 /** The limit must hold the largest batches of all partitions, or these take turns. */
 const LARGE_BATCH_TAILS = { LOCKSTEP_LOCAL_BYTES: '1048576' }
@@ -156,7 +156,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
   'failback/client-switchback+open': { LOCKSTEP_REGIONS: 'open' },
   'failback/failback-joined+tails': BUSY_TAILS,
   'failback/joined-restore+tails': TAILS,
-  'failback/joined-reverse+tails': TAILS,
+  'failback/joined-reverse+tails': BUSY_TAILS,
   'failover/joined-failover+tails': TAILS,
   'failover/promote+joined': {
     ...FROM_KAFKA_3,
