@@ -45,8 +45,7 @@ export async function applyLifecycle({ installed, credentials, source }: Sites, 
   ok(new Ajv({ allowUnionTypes: true }).validate(schema, exported))
 
   const longer = { mirrors: [{ topic: c, configs: { 'retention.ms': -1 } }] }
-  if (site.name === 'joined') match(await apply(1, longer), /links\.yaml:13: .*retention\.ms/)
-  else match(await apply(0, longer), /\+ retention\.ms=-1\nApplied 1 change/)
+  match(await apply(0, longer), /\+ retention\.ms=-1\nApplied 1 change/)
 
   const updated = {
     configs: { ...configs, 'metadata.max.age.ms': 5000 },
