@@ -48,7 +48,8 @@ export const warningCodes = {
   GROUP_COMMITS_UNKNOWN: 'A pending transactional commit at the source may have been missed.',
   GROUP_CONFIGS_DIFFER: 'A group has other configs at the destination than at the source.',
   GROUP_CONFIGS_UNKNOWN: 'The configs of a group could not be read at one of the clusters.',
-  GROUP_SKIPS_RECORDS: 'A group would skip records that the source has and the mirror lacks.',
+  GROUP_SKIPS_RECORDS:
+    'A group would skip records, because the mirror lacks them or another client has committed beyond them.',
   GROUPS_ACTIVE: 'Some groups are still active at the source.',
   GROUPS_REWOUND: 'Groups resume from the recovery point, and repeat records.',
   STATE_NOT_REWOUND: "The state of a Kafka Streams application can be ahead of its group's offsets.",
@@ -59,6 +60,7 @@ export const warningCodes = {
   LOCKOUT: 'A resource that needs, or may need, no ACL at the source is closed at the destination.',
   ACCESS_LOST: 'A principal has a permission at the source that it lacks at the destination.',
   ACCESS_GAINED: 'A principal has a permission at the destination that it lacks at the source.',
+  ACCESS_REVOKED: 'The destination still has an ACL that was deleted at the source.',
   ACCESS_UNKNOWN: 'ACLs, a default, users or quotas could not be read, so they were not compared.',
   CREDENTIALS_NOT_COPIED: 'A user of the source may be unable to authenticate at the destination.',
   QUOTAS_NOT_COPIED: 'A client quota differs between the source and the destination.',

@@ -43,7 +43,7 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
   {
     path: 'acl list',
     text: 'list the ACLs that a link has synced, and the changes that it withholds',
-    options: [link('the link'), { flags: '--withheld', text: 'list only the changes withheld for stopped mirrors' }],
+    options: [link('the link'), { flags: '--withheld', text: 'list only the changes that the link withholds' }],
     load: async () => (await import('../commands/acl/list.ts')).listAcls,
   },
   {

@@ -72,6 +72,16 @@ export function parseNameFilters(text: string, kind: FilterKind): NameFilter[] {
   return filters
 }
 
+/** Undefined if the peer publishes no filters, or this version cannot parse them. */
+export function parsePublishedFilters(text: string | undefined, kind: FilterKind): NameFilter[] | undefined {
+  if (text === undefined) return undefined
+  try {
+    return parseNameFilters(text, kind)
+  } catch {
+    return undefined
+  }
+}
+
 /** The properties whose filters releases before 0.3.0 parse. They ignore the other properties with filters. */
 const RELEASED_FILTERS = [
   ['auto.create.mirror.topics.filters', 'topicFilters'],

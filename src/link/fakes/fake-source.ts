@@ -196,6 +196,7 @@ export class FakeSource implements SourceClusterFactory {
       ...fakeSurvey(this, settings.bootstrapServers),
       describeTopics: async (names, signal) => {
         if (this.metadataSilence) await abortable(this.metadataSilence, signal)
+        this.refresh()
         return this.#describe(names === 'all' ? this.#listed() : names)
       },
       describeTopicConfigs: async names => {

@@ -50,6 +50,8 @@ export class PeerCluster {
   readonly exported = new Map<string, Buffer>()
   /** The same, of all restores; a path has no time here, so it is used again. */
   readonly exports: Exported[] = []
+  /** Otherwise a test sets the ACLs of `asSource` apart from those of the cluster. */
+  showsAcls = false
   process: CrashingProcess
   engine: Engine
   readonly #remote: () => PeerCluster
@@ -180,6 +182,9 @@ export class PeerCluster {
     for (const [groupId, { offsets }] of this.cluster.groups) this.asSource.groups.set(groupId, shown(offsets))
     for (const [groupId, { offsets }] of this.cluster.shareGroups)
       this.asSource.shareGroups?.set(groupId, shown(offsets))
+    for (const [groupId, configs] of this.cluster.groupConfigs.overrides)
+      this.asSource.groupConfigs.overrides.set(groupId, configs)
+    if (this.showsAcls) this.asSource.acls = this.cluster.acls
     this.#showStatus()
   }
 

@@ -1,4 +1,6 @@
 /** The names of the numeric codes in ACLs, as Kafka's tools write them. Filters and listings use them. */
+
+import type { AclWords } from '../../core/acl-command.ts'
 import type { AclBinding } from './acl-ports.ts'
 
 /** ANY is valid only in filters. */
@@ -61,3 +63,16 @@ export const coversName = (
   aclPatternTypes[patternType] === 'PREFIXED'
     ? name.startsWith(resourceName)
     : resourceName === '*' || resourceName === name
+
+export function aclWords(acl: AclBinding): AclWords {
+  const word = (words: Readonly<Record<number, string>>, number: number) => words[number] ?? String(number)
+  return {
+    resourceType: word(aclResourceTypes, acl.resourceType),
+    resourceName: acl.resourceName,
+    patternType: word(aclPatternTypes, acl.patternType),
+    principal: acl.principal,
+    host: acl.host,
+    operation: word(aclOperations, acl.operation),
+    permission: word(aclPermissionTypes, acl.permissionType),
+  }
+}

@@ -5,6 +5,7 @@ import type { LinkConfigs } from '../config/link-configs.ts'
 import { parseNameFilters } from '../config/name-filters.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import type { SourceCluster } from '../ports/index.ts'
+import type { PrimarySides } from '../remote/status/primary-sides.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -31,6 +32,7 @@ export interface GroupSyncingLink {
   readonly status: SourceStatus
   readonly configs: LinkConfigs
   readonly groupStates: GroupSyncStates
+  readonly sides: () => PrimarySides
 }
 
 /** One round that syncs group offsets to the link's local mirrors. */
@@ -102,6 +104,7 @@ const groupFiltersOf = (configs: LinkConfigs) =>
 export function groupsOf(parts: Parts, link: Omit<GroupSyncingLink, 'status'>, kind: GroupKind) {
   const { configs } = link
   const filters = groupFiltersOf(configs)
+  let sides: PrimarySides | undefined
   return {
     ...parts,
     kind,
@@ -110,6 +113,10 @@ export function groupsOf(parts: Parts, link: Omit<GroupSyncingLink, 'status'>, k
     filters,
     filtersNow: () => (link.configs === configs ? filters : groupFiltersOf(link.configs)),
     peerFilters: undefined,
+    sides: (): PrimarySides => {
+      sides ??= link.sides()
+      return sides
+    },
     states: link.groupStates,
     groupPrefix: groupPrefixOf(configs),
     stateMaxAgeMs: configs.must('group.sync.state.max.age.ms'),

@@ -17,8 +17,10 @@ import { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { TransactionalIds } from '../mirror/partition/transactional-ids.ts'
 import { RecoveryHolds } from '../mirror/recovery-holds.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
+import { PrimarySides } from '../remote/status/primary-sides.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
+import { createsMirrors, type SharedSelection, sharedSelection } from '../remote/topics/shared-selection.ts'
 import { hasEndedCut } from '../state/cut-holds.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
 import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
@@ -85,6 +87,10 @@ export class LinkRuntime {
   #coordinated = false
   #closed = false
 
+  /** By the current records, and the peer's status as it was last read. */
+  readonly sides = (): PrimarySides => new PrimarySides(this.#parts, this.linkId, this.status?.latest)
+  readonly selection = (): SharedSelection => sharedSelection(this.#configs, this.sides)
+
   constructor(link: LinkRecord, parts: EngineParts, onChange: () => void) {
     this.linkId = link.linkId
     this.#parts = { ...parts, logger: parts.logger.child({ link: link.name }) }
@@ -111,7 +117,7 @@ export class LinkRuntime {
     this.activity = new SourceActivity(parts.clock)
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
-    this.schemas = new LinkSchemas(this.#parts, link.linkId, () => this.#configs)
+    this.schemas = new LinkSchemas({ ...this.#parts, sides: this.sides }, link.linkId, () => this.#configs)
     this.sets = new LinkSets(this.#parts, this)
     this.tunnel = new LinkTunnel(this.#parts, {
       remoteClusterId: () => parts.desired.link(link.linkId)?.remoteClusterId,
@@ -124,10 +130,10 @@ export class LinkRuntime {
   }
 
   #selectedTopics(...[mirrored, { source, signal }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
-    const { linkId, status, configs, health, autoCreation } = this
-    if (!status || !configs.must('auto.create.mirror.topics.enable')) return undefined
+    const { linkId, status, configs, health, autoCreation, selection } = this
+    if (!status || !createsMirrors(configs, selection)) return undefined
     const list = async (): Promise<string[]> => {
-      const link = { linkId, source, status, configs, health, autoCreation }
+      const link = { linkId, source, status, configs, health, autoCreation, selection }
       return await selectedTopics(
         { ...autoCreateParts(this.#parts, link, signal), readStatus: () => status.recent() },
         mirrored,
@@ -307,6 +313,8 @@ export class LinkRuntime {
       sets: this.sets,
       withheldAclChanges: this.withheldAclChanges,
       writes: this.#writes,
+      sides: this.sides,
+      selection: this.selection,
       get configs() {
         return runtime.#configs
       },

@@ -10,9 +10,11 @@ import type { LinkSets } from '../consistency/link-sets.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
+import type { PrimarySides } from '../remote/status/primary-sides.ts'
 import { isOutage, mayHaveUnpublishedFence, trueConfigs } from '../remote/status/source-chain.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
+import { createsMirrors, type SharedSelection } from '../remote/topics/shared-selection.ts'
 import { linkFacts } from '../remote/topics/topic-facts.ts'
 import { isReleased } from '../state/fenced-mirror.ts'
 import type { LinkHealth } from '../state/link-health.ts'
@@ -67,6 +69,8 @@ export interface TaskedLink {
   readonly sets: LinkSets
   readonly withheldAclChanges: WithheldChanges
   readonly writes: SyncWrites
+  readonly sides: () => PrimarySides
+  readonly selection: () => SharedSelection
   mirror(mirrorTopic: string): MirrorTopic | undefined
   task(name: TaskName): SyncTask | undefined
   /** Stops fetching this mirror until the returned function is called. */
@@ -149,7 +153,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
         ),
       retryMs: retryCreationMs,
       work: autoCreateRound(parts, link),
-      isConfigured: () => link.configs.must('auto.create.mirror.topics.enable'),
+      isConfigured: () => createsMirrors(link.configs, link.selection),
     },
     PeerCheck: {
       periodMs: () => peerCheckPeriodMs,
@@ -268,9 +272,9 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const filters = parseAclFilters(link.configs.must('acl.filters'))
     const view = await link.status.recent()
     if (isOutage(view) && view.contents === undefined) throw view.error
-    const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
+    const { linkId, source, configs, sides, withheldAclChanges: withheldChanges } = link
     const mayBeUnpublishedFence = unpublishedFences(parts, linkId, view)
-    const of = { linkId, source, configs, filters, refusals, withheldChanges, mayBeUnpublishedFence, signal }
+    const of = { linkId, source, configs, sides, filters, refusals, withheldChanges, mayBeUnpublishedFence, signal }
     return await syncAcls({ ...parts, ...of, fencesAtSource: remoteFences(parts.desired, link, view) })
   }
 }
@@ -282,16 +286,25 @@ function chainRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work
   }
 }
 
-function peerRound(parts: EngineParts, { linkId, status }: TaskedLink): SyncTaskOptions['work'] {
+function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
+  let knownSelection: string | undefined
   return async () => {
-    const link = parts.desired.link(linkId)
-    return link ? await checkPeer(parts, await status.newest(), link) : []
+    const record = parts.desired.link(link.linkId)
+    if (!record) return []
+    const errors = await checkPeer(parts, await link.status.newest(), record)
+    // After a switch, the primary's new topics need not wait for the next period.
+    const selection = JSON.stringify(link.selection())
+    if (selection !== knownSelection) link.task('AutoCreateMirror')?.start()
+    knownSelection = selection
+    return errors
   }
 }
 
 function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   return async signal => {
     await parts.destination.refreshTopics()
+    // A half that has just started would otherwise not know that its peer has become the standby.
+    if (link.configs.must('link.mode') === 'BIDIRECTIONAL') await link.status.newest()
     return await autoCreateMirrors(autoCreateParts(parts, link, signal))
   }
 }
@@ -305,7 +318,8 @@ export function autoCreateParts(
     configs,
     health,
     autoCreation: memory,
-  }: Pick<TaskedLink, 'linkId' | 'source' | 'status' | 'configs' | 'health' | 'autoCreation'>,
+    selection,
+  }: Pick<TaskedLink, 'linkId' | 'source' | 'status' | 'configs' | 'health' | 'autoCreation' | 'selection'>,
   signal: AbortSignal,
 ): AutoCreateParts {
   const record = desired.link(linkId)
@@ -318,7 +332,7 @@ export function autoCreateParts(
     memory,
     signal,
     nowMs: () => clock.monotonicMs(),
-    link: linkFacts(record, configs, health),
+    link: linkFacts(record, configs, health, selection()),
     readStatus: () => status.newest(),
     originsOf: view => topicOrigins(view, { link: record, clusterId: destination.clusterId }),
     create: discovered => createDiscovered(linkId, discovered, signal),

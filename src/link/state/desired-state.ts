@@ -13,6 +13,7 @@ import type { StateChangeRecord } from './records/record-codec.ts'
 import type { RecoveryRecord } from './records/recovery-record.ts'
 import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-epochs-record.ts'
 import {
+  commonAclKey,
   cutKey,
   groupOffsetsKey,
   linkKey,
@@ -40,6 +41,7 @@ export class DesiredState {
   readonly #epochs = new Map<string, SourceEpochsRecord>()
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
+  readonly #commonAcls = new Map<string, OwnedAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
   readonly #cuts = new Map<string, CutRecord>()
   readonly #unreadable = new Map<string, UnreadableRecord>()
@@ -92,6 +94,10 @@ export class DesiredState {
       case 'owned-acl': {
         const { linkId, acl } = change.record
         return this.#readable(ownedAclKey(linkId, aclText(acl)), text => this.#ownedAcls.set(text, change.record))
+      }
+      case 'common-acl': {
+        const { linkId, acl } = change.record
+        return this.#readable(commonAclKey(linkId, aclText(acl)), text => this.#commonAcls.set(text, change.record))
       }
       case 'group-offsets': {
         const { linkId, group } = change.record
@@ -231,6 +237,15 @@ export class DesiredState {
     return this.#links.values().some(link => link.linkId !== linkId && this.ownsAcl(link.linkId, acl))
   }
 
+  /** The recorded ACLs that both clusters have had. An ACL that the link owns needs no such record. */
+  commonAcls(linkId: Uuid): AclBinding[] {
+    return [...this.#commonAcls.values()].filter(record => record.linkId === linkId).map(({ acl }) => acl)
+  }
+
+  isCommonAcl(linkId: Uuid, acl: AclBinding): boolean {
+    return this.#commonAcls.has(stateKeyText(commonAclKey(linkId, aclText(acl))))
+  }
+
   /** Why this link must not act: a record about it or its mirrors is unreadable. Undefined if it may act. */
   problemOf(linkId: Uuid): string | undefined {
     if (this.#garbage !== undefined) return this.#garbage
@@ -284,6 +299,7 @@ export class DesiredState {
       if (this.#creations.delete(text) && this.#creations.size === 0) this.#creatingLinks.clear()
       this.#groupOffsets.delete(text)
       this.#ownedAcls.delete(text)
+      this.#commonAcls.delete(text)
       this.#recoveries.delete(text)
       this.#cuts.delete(text)
       if (!this.#epochs.delete(text)) return

@@ -8,35 +8,16 @@ import { test } from 'node:test'
 import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import type { Engine } from '../engine.ts'
+import { aclsOf, parse } from '../fakes/acl-notation.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { FakeCluster } from '../fakes/fake-cluster.ts'
 import { mirroredPeers, runAction, states } from '../fakes/reversed-peers.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
-import { aclOperations, aclResourceTypes, aclText } from '../ports/acl-names.ts'
+import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding, FenceAcl } from '../ports/index.ts'
 
 const syncing = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
 const linkOptions = { validateOnly: false, validateLink: true }
-
-const numberOf = (names: Readonly<Record<number, string>>, name: string | undefined): number =>
-  Number(Object.entries(names).find(([, known]) => known === name)?.[0])
-
-/** `ALLOW app WRITE TOPIC ord* [HOST]`, where a star after a name makes it a prefix. */
-function parse(text: string): AclBinding {
-  const [permission, user, operation, type, name = '', host = '*'] = text.split(' ')
-  const isPrefix = name !== '*' && name.endsWith('*')
-  return {
-    resourceType: numberOf(aclResourceTypes, type),
-    resourceName: isPrefix ? name.slice(0, -1) : name,
-    patternType: isPrefix ? 4 : 3,
-    principal: `User:${user}`,
-    host,
-    operation: numberOf(aclOperations, operation),
-    permissionType: permission === 'DENY' ? 2 : 3,
-  }
-}
-
-const aclsOf = ({ acls }: FakeCluster): readonly AclBinding[] => (acls.kind === 'acls' ? acls.acls : [])
 
 function assertAcls({ cluster }: { cluster: FakeCluster }, expected: readonly string[]): void {
   deepEqual(aclsOf(cluster).map(aclText).sort(), expected.map(parse).map(aclText).sort())

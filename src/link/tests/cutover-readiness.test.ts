@@ -408,16 +408,19 @@ async function reversedPeers(): Promise<PeerFixture> {
 }
 
 // The reverse back once succeeded with offset 100, which the other side then copied over its 500.
-test('a reverse is refused while a late commit at the old source would rewind a group', async () => {
+test('a reverse is refused while a running consumer at the old source would rewind a group', async () => {
   const fixture = await reversedPeers()
   const { east, west } = fixture
   commit(east, 100)
   commit(west, 500)
+  const group = east.cluster.groups.get('billing')
+  ok(group)
+  group.hasMembers = true
   for (const validateOnly of [true, false]) {
     const row = await responded(fixture, runAction(east, 'reverse-and-start-mirror', { validateOnly }))
     match(row?.errorMessage ?? '', /"billing" would be rewound from 500 to 100.*lockstep group adopt billing/)
   }
-  await east.engine.adoptGroup('twin', 'billing')
+  group.hasMembers = false
   await responded(fixture, runAction(east, 'reverse-and-start-mirror'))
   await fixture.pass(40_000)
   deepEqual(states(fixture), ['ACTIVE', 'STOPPED'])

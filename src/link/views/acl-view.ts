@@ -1,7 +1,7 @@
 /** Describes the ACLs that a link created, and the changes that it withholds, for REST. */
 
 import type { OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
-import { aclOperations, aclPatternTypes, aclPermissionTypes, aclResourceTypes, aclText } from '../ports/acl-names.ts'
+import { aclText, aclWords } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
 import { isRefusal } from '../tasks/acls/acl-sync.ts'
@@ -27,12 +27,14 @@ export function withheldAclChangeViews(
   const runtime = context.runtime(linkId)
   const here = context.destination.acls()
   if (mode === 'SOURCE' || here.kind !== 'acls' || runtime?.configs.must('acl.sync.enable') === false) return []
-  if (stoppedMirrors(context, linkId).length === 0) return []
+  const hasStopped = stoppedMirrors(context, linkId).length > 0
+  if (!hasStopped && mode !== 'BIDIRECTIONAL') return []
   const present = new Set(here.acls.map(aclText))
   // A change that the operator has applied leaves the list at once, even if the source cannot be read.
   const changes = runtime?.withheldAclChanges.latest
     ?.filter(({ change, acl }) => present.has(aclText(acl)) === (change === 'DELETE'))
-    .map(({ change, acl, topic, reason }) => ({ change, acl: wordsOf(acl), mirrorTopic: topic, reason }))
+    .map(({ change, acl, topic, reason }) => ({ change, acl: aclWords(acl), mirrorTopic: topic, reason }))
+  if (!hasStopped && runtime?.sides().ofLink !== 'both') return changes ?? []
   const isFailing = runtime?.task('AclSync')?.errors.some(error => !isRefusal(error))
   // Known changes stay listed while the sync does not run, but "none" is claimed only by a sync that does.
   return changes?.length === 0 && (isFailing || runtime?.configs.must('cluster.link.paused')) ? undefined : changes
@@ -40,18 +42,5 @@ export function withheldAclChangeViews(
 
 function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {
   const user = /^User:(.+)$/.exec(acl.principal)?.[1]
-  return { ...wordsOf(acl), hasLogin: user === undefined || user === '*' ? null : destination.hasLogin(user) }
-}
-
-function wordsOf(acl: AclBinding): WithheldAclChangeView['acl'] {
-  const word = (words: Readonly<Record<number, string>>, number: number) => words[number] ?? String(number)
-  return {
-    resourceType: word(aclResourceTypes, acl.resourceType),
-    resourceName: acl.resourceName,
-    patternType: word(aclPatternTypes, acl.patternType),
-    principal: acl.principal,
-    host: acl.host,
-    operation: word(aclOperations, acl.operation),
-    permission: word(aclPermissionTypes, acl.permissionType),
-  }
+  return { ...aclWords(acl), hasLogin: user === undefined || user === '*' ? null : destination.hasLogin(user) }
 }

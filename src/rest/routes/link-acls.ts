@@ -1,5 +1,5 @@
 /** The ACLs that a link created (our own addition). */
-import { aclCommand } from '../acl-command.ts'
+import { aclCommand } from '../../core/acl-command.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'

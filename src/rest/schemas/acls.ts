@@ -35,7 +35,7 @@ export type LinkAclData = Static<typeof LinkAclData>
 const WithheldAclChange = Type.Object({
   change: Type.Union([Type.Literal('CREATE'), Type.Literal('DELETE')]),
   ...entry,
-  /** One of the stopped mirrors that the change affects. */
+  /** One of the affected topics that are writable on this cluster. Empty if the link has none. */
   mirror_topic_name: Type.String(),
   reason: Type.String(),
   /** The kafka-acls command that applies the change to this cluster. */

@@ -18,8 +18,7 @@ export function WithheldAclChanges({ link, changes }: Props) {
     <section class="stack tight" aria-label="Withheld changes">
       <Notice tone="warn">
         <strong>
-          The link withholds {changes.length} {changes.length === 1 ? 'change' : 'changes'} of the source to protect the
-          clients of stopped mirrors.
+          The link withholds {changes.length} {changes.length === 1 ? 'change' : 'changes'} of the source.
         </strong>{' '}
         If a change is meant for this cluster too, run its command.
       </Notice>

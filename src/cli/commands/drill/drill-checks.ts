@@ -40,6 +40,7 @@ const OF_WARNINGS: Readonly<Record<string, FindingStatus>> = {
   GROUPS_NOT_REWOUND: 'FAILED',
   LOCKOUT: 'FAILED',
   ACCESS_LOST: 'FAILED',
+  ACCESS_REVOKED: 'FAILED',
   NOT_COMPARED: 'UNKNOWN',
   ACCESS_UNKNOWN: 'UNKNOWN',
   END_UNKNOWN: 'UNKNOWN',
@@ -59,6 +60,7 @@ const OF_OTHER_CHECKS: readonly string[] = [
   'LOCKOUT',
   'ACCESS_LOST',
   'ACCESS_GAINED',
+  'ACCESS_REVOKED',
   'ACCESS_UNKNOWN',
   'CREDENTIALS_NOT_COPIED',
   'QUOTAS_NOT_COPIED',
@@ -252,9 +254,10 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
   return {
     summary: `Log start offsets, ${syncsGroups ? 'groups, ' : ''}ACLs, users and quotas`,
     findings: [
-      ...(findings?.map(({ status, subject, message, code = 'CLUSTERS_DIFFER' }) =>
-        found(statusOf(status, code, subject), `${subject}: ${message}`, { code }),
-      ) ?? [found('UNKNOWN', 'The link coordinator does not compare the clusters. Upgrade it.')]),
+      ...(findings?.map(({ status, subject, message, commands, code = 'CLUSTERS_DIFFER' }) => ({
+        ...found(statusOf(status, code, subject), `${subject}: ${message}`, { code }),
+        ...(commands && { commands }),
+      })) ?? [found('UNKNOWN', 'The link coordinator does not compare the clusters. Upgrade it.')]),
       ...(syncsGroups ? [] : [found('WARNING', 'The link syncs no groups, so consumers would lose their positions.')]),
     ],
     notTested: [

@@ -12,6 +12,8 @@ export interface DrillFinding {
   readonly message: string
   /** The affected topics, unless the message names them. */
   readonly topics: readonly string[]
+  /** Shell commands that apply the remedy. */
+  readonly commands?: readonly string[]
   /** Present if `--accept` has lowered the finding to a warning. */
   readonly accepted_status?: FindingStatus
 }

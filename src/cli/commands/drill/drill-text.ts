@@ -1,5 +1,6 @@
 /** The report of a drill for people: on the terminal, and as Markdown. */
 import { listed } from '../../../core/listed.ts'
+import { printableLine } from '../../../core/printable.ts'
 import { paint, printFacts } from '../../output.ts'
 import type { Terminal } from '../../terminal.ts'
 import { singleLine, wrapText } from '../../text-width.ts'
@@ -40,7 +41,11 @@ export function printDrill(terminal: Terminal, report: DrillReport): void {
     hanging(head, TITLE_COLUMNS + STATUS_COLUMNS, summary)
     const notable = findings.filter(finding => finding.status !== 'INFO')
     const more = notable.length - FINDINGS_SHOWN
-    for (const finding of notable.slice(0, FINDINGS_SHOWN)) hanging('  - ', 4, findingText(finding, TOPICS_SHOWN))
+    for (const finding of notable.slice(0, FINDINGS_SHOWN)) {
+      hanging('  - ', 4, findingText(finding, TOPICS_SHOWN))
+      // A command is never wrapped, so that it can be copied.
+      for (const command of finding.commands ?? []) terminal.out(`      ${printableLine(command)}\n`)
+    }
     if (more > 0) hanging('  - ', 4, `The report files and -o json have ${counted(more, 'more finding')}.`)
   }
   terminal.out('\n')
@@ -68,6 +73,10 @@ export function drillMarkdown(report: DrillReport): string {
   const findings = report.checks.flatMap(({ name, findings: ofCheck }) =>
     ofCheck.map(finding => [CHECK_TITLES[name], finding.status, findingText(finding, 20)]),
   )
+  const commands = report.checks
+    .flatMap(check => check.findings)
+    .flatMap(finding => (finding.status === 'INFO' ? [] : (finding.commands ?? [])))
+    .map(command => `    ${printableLine(command)}`)
   return `${[
     `# Failover drill of link "${markdownText(report.link_name)}", ${report.start_time.slice(0, 10)}`,
     `**${report.result}.** ${VERDICTS[report.result]}`,
@@ -80,6 +89,7 @@ export function drillMarkdown(report: DrillReport): string {
       report.checks.map(({ name, status, summary }) => [CHECK_TITLES[name], status, summary]),
     ),
     ...(findings.length > 0 ? ['## Findings', table(['Check', 'Status', 'Finding'], findings)] : []),
+    ...(commands.length > 0 ? ['## Commands for the findings', commands.join('\n')] : []),
     '## Not tested',
     report.not_tested.map(text => `* ${markdownText(text)}`).join('\n'),
   ].join('\n\n')}\n`

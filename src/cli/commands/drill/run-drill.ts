@@ -163,7 +163,7 @@ async function checkTopics({ admin, link }: DrillRequest): Promise<Outcome> {
     reason,
     mirroring_ended,
   }: SourceTopicData): Promise<boolean> => {
-    if (mirroring_ended) return true
+    if (mirroring_ended || reason === 'NO_PRIMARY_SIDE') return true
     if (UNSELECTED.includes(reason ?? '')) return false
     const { conditions } = await admin.rest.get<MirrorExplanation>(`${linkPath(link)}/explain`, { query: { topic } })
     return !conditions.some(({ name, answer }) => FILTER_CONDITIONS.includes(name) && answer === 'NO')

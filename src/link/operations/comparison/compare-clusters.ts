@@ -113,7 +113,8 @@ export async function compareClusters(
       Promise.all([
         recordFindings(context, compared),
         readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
-        accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(({ acls, users }) => [
+        accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(({ revoked, acls, users }) => [
+          ...revoked,
           ...acls,
           ...users,
         ]),
@@ -126,13 +127,16 @@ export async function compareClusters(
     .sort(worstFirst)
 }
 
+const printerOf = (code: string): string =>
+  code === 'ACCESS_REVOKED' ? 'lockstep drill' : 'lockstep cutover --dry-run'
+
 /** For the result of an action. An unknown that is only INFO needs no attention, and would appear in every result. */
 export function warningsOf(all: readonly Finding[]): Warning[] {
   const findings = all.filter(({ status, code }) => status !== 'INFO' || code !== 'ACCESS_UNKNOWN')
   const shown = findings
     .slice(0, WARNINGS_MAX)
     .flatMap(({ code = 'CLUSTERS_DIFFER', subject, message, commands }) =>
-      coded(code, `${subject}: ${message}${commands ? ' "lockstep cutover --dry-run" prints the commands.' : ''}`),
+      coded(code, `${subject}: ${message}${commands ? ` "${printerOf(code)}" prints the commands.` : ''}`),
     )
   const more = findings.length - shown.length
   const rest = `The comparison has ${more} more findings. "lockstep cutover --dry-run" lists all of them.`

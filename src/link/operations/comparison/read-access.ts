@@ -16,9 +16,11 @@ import { type OperationContext, requireRunning } from '../../runtime/operation-c
 import { lateBlocksOf } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
+import { wasCommonAcl } from '../../tasks/acls/common-acls.ts'
 import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
+import { revokedAccess } from './revoked-access.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 type Topics = readonly Pick<MirrorRecord, 'sourceTopic' | 'mirrorTopic'>[]
@@ -35,6 +37,8 @@ export interface AccessFindings {
   readonly acls: Finding[]
   /** SCRAM users and client quotas. */
   readonly users: Finding[]
+  /** The readiness report omits these, because revoking access at the source is a normal step of a migration. */
+  readonly revoked: Finding[]
 }
 
 /** The resources that could be found, and why others may be missing. */
@@ -109,6 +113,10 @@ export async function accessFindings(
       ...unknown('INFO', 'transactional ids', writers),
     ],
     users: compareUnmoved(comparison),
+    revoked: revokedAccess(comparison, {
+      sides: runtime.sides(),
+      wasCommon: acl => wasCommonAcl({ ...context, linkId }, acl),
+    }),
   }
 }
 

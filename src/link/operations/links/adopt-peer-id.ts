@@ -7,12 +7,13 @@ import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext } from '../../runtime/operation-context.ts'
 import {
+  commonAclStateRecord,
   groupOffsetsStateRecord,
   linkStateRecord,
   ownedAclStateRecord,
   tombstone,
 } from '../../state/records/record-codec.ts'
-import { groupOffsetsKey, linkKey, ownedAclKey } from '../../state/records/state-key.ts'
+import { commonAclKey, groupOffsetsKey, linkKey, ownedAclKey } from '../../state/records/state-key.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'logger'>
 
@@ -45,5 +46,8 @@ function renamed({ desired }: Context, linkId: Uuid, peerId: Uuid): StateRecord[
   const acls = desired
     .ownedAcls(linkId)
     .flatMap(acl => [ownedAclStateRecord({ linkId: peerId, acl }), tombstone(ownedAclKey(linkId, aclText(acl)))])
-  return [linkStateRecord({ ...link, linkId: peerId }), ...groups, ...acls, tombstone(linkKey(linkId))]
+  const common = desired
+    .commonAcls(linkId)
+    .flatMap(acl => [commonAclStateRecord({ linkId: peerId, acl }), tombstone(commonAclKey(linkId, aclText(acl)))])
+  return [linkStateRecord({ ...link, linkId: peerId }), ...groups, ...acls, ...common, tombstone(linkKey(linkId))]
 }

@@ -6,6 +6,7 @@ import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
+import { UNSHARED } from '../../remote/topics/shared-selection.ts'
 import { autoCreateConditions, type Condition, isBlocker } from '../../remote/topics/topic-conditions.ts'
 import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
 import { healthyLink } from '../../state/link-health.ts'
@@ -41,7 +42,7 @@ async function candidates(
   context: PlannedLinkContext,
   { link, configs, source, status }: PlannedLinkSource,
 ): Promise<{ name: string; mirrorTopic: string; blockers: Condition[] }[]> {
-  const facts = { ...linkFacts(link, configs, healthyLink), isPaused: false }
+  const facts = { ...linkFacts(link, configs, healthyLink, UNSHARED), isPaused: false }
   const topics = await source.describeTopics('all')
   const origins = topicOrigins(await status.newest(), { link, clusterId: context.destination.clusterId })
   return topics

@@ -15,7 +15,15 @@ import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
-import { cutKey, groupOffsetsKey, linkKey, mirrorKey, ownedAclKey, recoveryKey } from '../../state/records/state-key.ts'
+import {
+  commonAclKey,
+  cutKey,
+  groupOffsetsKey,
+  linkKey,
+  mirrorKey,
+  ownedAclKey,
+  recoveryKey,
+} from '../../state/records/state-key.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
@@ -287,7 +295,8 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
   const mirrors = context.desired.mirrorsOf(linkId).map(({ mirrorTopic }) => tombstone(mirrorKey(linkId, mirrorTopic)))
   const groups = context.desired.groupsWrittenBy(linkId).map(group => tombstone(groupOffsetsKey(linkId, group)))
   const acls = context.desired.ownedAcls(linkId).map(acl => tombstone(ownedAclKey(linkId, aclText(acl))))
+  const common = context.desired.commonAcls(linkId).map(acl => tombstone(commonAclKey(linkId, aclText(acl))))
   const recovery = context.desired.recovery(linkId) ? [tombstone(recoveryKey(linkId))] : []
   const cuts = context.desired.cutsOf(linkId).map(({ set }) => tombstone(cutKey(linkId, set)))
-  return [...mirrors, ...groups, ...acls, ...recovery, ...cuts, tombstone(linkKey(linkId))]
+  return [...mirrors, ...groups, ...acls, ...common, ...recovery, ...cuts, tombstone(linkKey(linkId))]
 }

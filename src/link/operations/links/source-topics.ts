@@ -7,6 +7,7 @@ import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/i
 import { type TopicOrigin, type TopicOrigins, topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
+import { sharedSelection } from '../../remote/topics/shared-selection.ts'
 import { autoCreateConditions, isBlocker, mayBeMirrored } from '../../remote/topics/topic-conditions.ts'
 import {
   type AtSource,
@@ -43,7 +44,7 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
   const view = await status.recent()
   const origins = topicOrigins(view, { link, clusterId: context.destination.clusterId })
   const ofPeer = new Set(view.kind === 'read' ? view.contents.mirrorTopicsOf(link.linkId) : [])
-  const facts = linkFacts(link, runtime.configs, runtime.health)
+  const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
   const sources = factSources(context, link)
   return namesOf(context, facts, found).map(sourceTopic => {
     const topic = found.get(sourceTopic)
@@ -81,7 +82,7 @@ async function explainTopic(
 ): Promise<TopicExplanation> {
   const link = requireLink(context, name)
   const { runtime, source, status } = requireRunning(context, link.linkId)
-  const facts = linkFacts(link, runtime.configs, runtime.health)
+  const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
   const sourceTopic = 'sourceTopic' in which ? which.sourceTopic : sourceOf(context, facts, which.mirrorTopic)
   const atSource = await checkSource(source, facts, sourceTopic)
   const origins: TopicOrigins = atSource.kind === 'found' ? await readOrigins(context, link, status) : notContacted
@@ -149,7 +150,7 @@ export function returningTopic(
   const runtime = context.runtime(link.linkId)
   if (!runtime || link.deletingSinceMs !== undefined) return undefined
   // A pause or an outage is temporary, so the link counts as healthy.
-  const facts = { ...linkFacts(link, configs, healthyLink), isPaused: false }
+  const facts = { ...linkFacts(link, configs, healthyLink, sharedSelection(configs, runtime.sides)), isPaused: false }
   const sourceTopicName = topic.slice(facts.prefix.length)
   const record = context.desired.mirror(link.linkId, topic)
   if (!topic.startsWith(facts.prefix) || !(record || runtime.autoCreation.listed.has(sourceTopicName))) return undefined

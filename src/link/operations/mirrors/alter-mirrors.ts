@@ -5,6 +5,7 @@ import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { Phases } from '../../../core/phases.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -40,6 +41,8 @@ import { cancelCreations, withCreations } from './unfinished-creations.ts'
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
+const ACL_SYNC_MS = 5000
+
 const COMPARISON_MS = { preview: 20_000, run: 5000 }
 /** The source of a failover may be lost, and the failover itself must not wait for it. */
 const FAILOVER_COMPARISON_MS = { preview: 5000 }
@@ -70,6 +73,7 @@ export async function alterMirrors(
   const isByPattern = 'pattern' in selection
   const polled = isByPattern && work.pollsTopics ? await leftBehindByPromote(context, link, request) : []
   const topics = selectedTopics(context, link, { selection, more })
+  if (work.syncsAcls && !request.validateOnly) await syncAclsNow(context, link)
   const unit = unitOf(context, link, work, { topics, together: request.together === true })
   const ofSets = work.splitsSets ? splitSetWarnings(context.desired, link.linkId, topics) : []
   const setUnits = new Map<string, Unit>()
@@ -112,6 +116,12 @@ export async function alterMirrors(
   const results = withCreations(ofMirrors, await creations)
   if (!request.validateOnly) await work.store?.(context, link.linkId, results)
   return results
+}
+
+/** Never rejects. The comparison of the clusters reports what the round could not sync. */
+async function syncAclsNow({ runtime, clock }: OperationContext, { linkId }: LinkRecord): Promise<void> {
+  const task = runtime(linkId)?.task('AclSync')
+  if (task?.isConfigured) await withDeadline(clock, ACL_SYNC_MS, () => task.runNow()).catch(() => {})
 }
 
 /** The state of the topics that take an action together, or of those that each take it alone. */
@@ -159,6 +169,8 @@ interface ActionWork {
   readonly topicsMax?: number
   /** A pattern also selects the topics that are newer than the link's last poll. */
   readonly pollsTopics?: boolean
+  /** ACLs flow the other way afterwards, which would undo a change that has not been synced yet. */
+  readonly syncsAcls?: boolean
   /** The action also takes a part of a consistency set. */
   readonly splitsSets?: boolean
   /** Runs once for the whole request, before any topic is changed. */
@@ -214,6 +226,7 @@ const actions: Record<MirrorAction, ActionWork> = {
   'reverse-and-start-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: false }),
     preview: previewReverse,
+    syncsAcls: true,
     ofAll: reportGroups,
     pollsTopics: true,
     splitsSets: true,
@@ -223,6 +236,7 @@ const actions: Record<MirrorAction, ActionWork> = {
   'reverse-and-pause-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: true }),
     preview: previewReverse,
+    syncsAcls: true,
     ofAll: reportGroups,
     pollsTopics: true,
     splitsSets: true,

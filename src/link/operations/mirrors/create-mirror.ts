@@ -316,7 +316,11 @@ export async function createDiscoveredMirror(
     const { configs } = runtime
     const origins = topicOrigins(discovered.view, { link, clusterId: context.destination.clusterId })
     const atSource = { kind: 'found', topic: discovered.topic } as const
-    const facts = topicFacts(context, linkFacts(link, configs, runtime.health), { name, atSource, origins })
+    const facts = topicFacts(context, linkFacts(link, configs, runtime.health, discovered.shared), {
+      name,
+      atSource,
+      origins,
+    })
     if (signal.aborted || ownMirror(context, linkId, mirrorTopic) || autoCreateConditions(facts).some(isBlocker)) return
     const request = { replicationFactor: undefined, configs: new Map(), discovered }
     const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, request)

@@ -23,10 +23,10 @@ export function quotaWait(context: Context, creation: MirrorCreationRecord): (th
       throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is no longer the link coordinator' })
     const link = context.desired.link(creation.linkId)
     if (link === undefined || link.deletingSinceMs !== undefined) return false
-    const configs = context.runtime(link.linkId)?.configs
+    const { configs, selection } = context.runtime(link.linkId) ?? {}
     // Thousands of creations can wait, and each would parse the filters every second.
-    if (!creation.isAutomatic || configs === undefined || configs === selectedBy) return true
-    const facts = { sourceTopic: creation.sourceTopic, link: linkFacts(link, configs, undefined) }
+    if (!creation.isAutomatic || !configs || !selection || configs === selectedBy) return true
+    const facts = { sourceTopic: creation.sourceTopic, link: linkFacts(link, configs, undefined, selection()) }
     if (facts.link.isPaused || filterConditions(facts).some(isBlocker)) return false
     selectedBy = configs
     return true

@@ -11,7 +11,7 @@ import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
-import { rewindReason } from '../../tasks/groups/plan-group.ts'
+import { rewindReason, skipReason } from '../../tasks/groups/plan-group.ts'
 import { holdsSourceLog, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 
 type Context = Pick<
@@ -24,14 +24,15 @@ const COORDINATOR_WAIT_MS = 5000
 
 /** Never rejects. The result is empty if the link syncs no groups. */
 async function compare(context: Context, linkId: Uuid, topics: readonly string[]): Promise<GroupComparison[]> {
-  const { source, configs, groupStates } = context.runtime(linkId) ?? {}
+  const { source, configs, groupStates, sides } = context.runtime(linkId) ?? {}
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
-  if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return []
+  if (!source || !groupStates || !sides || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0)
+    return []
   const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
   const stable = { topics: sourcePartitions(mirrors) }
   const byKind = groupKinds.map(kind =>
     groupsBehind(
-      { ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal, stable },
+      { ...groupsOf(context, { linkId, source, configs, groupStates, sides }, kind), signal, stable },
       mirrors,
     ).catch((error): GroupComparison => ({ byTopic: new Map(), problem: messageOf(error) })),
   )
@@ -51,6 +52,7 @@ function groupsIn(compared: readonly GroupComparison[], topic: string): GroupsBe
     inUse: found.flatMap(({ inUse }) => inUse).sort(),
     committing: found.flatMap(({ committing }) => committing).sort(),
     rewound: found.flatMap(({ rewound }) => rewound),
+    skipping: found.flatMap(({ skipping }) => skipping),
   }
 }
 
@@ -64,7 +66,7 @@ export async function reportGroups(
   const problem = problemOf(compared)
   return row => {
     if (compared.length === 0) return row
-    const { behind, inUse, committing, rewound } = groupsIn(compared, row.mirrorTopicName)
+    const { behind, inUse, committing, rewound, skipping } = groupsIn(compared, row.mirrorTopicName)
     // A group with members here continues at its own position, so it does not hold up a promote.
     const conflicts = rewound
       .filter(({ group }) => !inUse.includes(group))
@@ -79,6 +81,8 @@ export async function reportGroups(
     const blocker = problem === undefined ? conflicts[0]?.reason : `the source's group offsets are unknown: ${problem}`
     const warnings = [...(row.warnings ?? [])]
     if (blocker) warnings.push(...coded('GROUPS_NOT_SYNCED', `The final offset sync waits, because ${blocker}.`))
+    const skip = skipping.find(({ group }) => !inUse.includes(group))
+    warnings.push(...coded('GROUP_SKIPS_RECORDS', skip && `The ${skipReason(skip.group, skip)}.`))
     // The transaction of a running application ends by itself, so it is no blocker yet.
     const unstable = unstableIn(compared, row.mirrorTopicName)
     const unverified = compared.find(ofKind => ofKind.unverified !== undefined)?.unverified
@@ -109,7 +113,7 @@ export type GroupGuard = (topic: string) => Promise<void>
 
 /**
  * A reverse makes the source read-only before the final sync, so it must not begin if that sync would wait. Afterwards
- * the other side copies this cluster's offsets, so an older one would rewind the group on both clusters. The groups are
+ * the other side copies this cluster's offsets, so a client's would move the group on both clusters. The groups are
  * read once for the request, on first use.
  */
 export function groupGuard(
@@ -133,8 +137,12 @@ export function groupGuard(
       return found
     })
     const reasonOf = (topic: string): string | undefined => {
-      const [first] = groupsIn(compared, topic).rewound
-      return first ? rewindReason(first.group, first) : unstableIn(compared, topic)
+      const {
+        rewound: [rewind],
+        skipping: [skip],
+      } = groupsIn(compared, topic)
+      if (rewind) return rewindReason(rewind.group, rewind)
+      return skip ? skipReason(skip.group, skip) : unstableIn(compared, topic)
     }
     const ofUnit = together ? unbegun.map(reasonOf).find(Boolean) : undefined
     return topic => ofUnit ?? reasonOf(topic)

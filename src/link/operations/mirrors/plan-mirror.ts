@@ -81,7 +81,9 @@ export async function planMirror(
 export async function planDiscovered(
   context: Context,
   subject: PlanSubject,
-  request: Pick<CreateMirrorRequest, 'replicationFactor' | 'configs'> & { readonly discovered: DiscoveredTopic },
+  request: Pick<CreateMirrorRequest, 'replicationFactor' | 'configs'> & {
+    readonly discovered: Omit<DiscoveredTopic, 'shared'>
+  },
 ): Promise<MirrorPlan> {
   const { link, configs, mirrorTopic } = subject
   const { topic, view, clusterId: sourceClusterId } = request.discovered
@@ -147,7 +149,7 @@ async function readSourceTopic(source: SourceCluster, name: string, link: LinkRe
 function copyConfigs(
   context: Context,
   configs: LinkConfigs,
-  { described, view, topic }: DiscoveredTopic,
+  { described, view, topic }: Omit<DiscoveredTopic, 'shared'>,
 ): { overrides: Map<string, string>; warnings: readonly string[] } {
   // An unknown retention starts as the fence's, which is unlimited.
   const atSource = new Map([...described, ...withoutWriteFence(described, trueConfigs(view, topic))])

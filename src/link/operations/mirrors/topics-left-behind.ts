@@ -55,7 +55,7 @@ export async function unmirroredTopics(
   if ('names' in selection && selection.names.every(hasMirror)) return []
   const { runtime, source, status } = requireRunning(context, link.linkId)
   const isSelected = matcherOf(selection)
-  const facts = linkFacts(link, runtime.configs, runtime.health)
+  const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
   const lacksMirror = ({ name, internal }: SourceTopic): boolean =>
     !internal && !isNeverMirrored(name) && isSelected(facts.prefix + name) && !hasMirror(facts.prefix + name)
   const { topics, view } = await source.whileResponding(async () => {

@@ -25,7 +25,7 @@ import {
   type UnstableError,
 } from '../../tasks/groups/group-offsets-sync.ts'
 import { keepGroupOffsets } from '../../tasks/groups/group-offsets-upkeep.ts'
-import { rewindReason } from '../../tasks/groups/plan-group.ts'
+import { rewindReason, skipReason } from '../../tasks/groups/plan-group.ts'
 import { localMirrors, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../views/group-view.ts'
 import { checkGroupOffsets } from './check-group-offsets.ts'
@@ -123,11 +123,12 @@ export async function previewOffsetsForFailover(
         if (state === 'SYNCED') groups.set(group, { group, ageMs, ...change })
       }
     }
-    for (const { behind, inUse, rewound } of compared.flatMap(
+    for (const { behind, inUse, rewound, skipping } of compared.flatMap(
       ofKind => ofKind.byTopic.get(row.mirrorTopicName) ?? [],
     )) {
       downgrade(inUse, { state: 'IN_USE', reason: 'the group has active members on this cluster' })
       for (const each of rewound) downgrade([each.group], { state: 'CONFLICT', reason: rewindReason(each.group, each) })
+      for (const each of skipping) downgrade([each.group], { state: 'CONFLICT', reason: skipReason(each.group, each) })
       downgrade(behind, { state: 'STALE', reason: 'the source has a newer commit; a failover syncs it first' })
     }
     if (problem === undefined) return withGroups(row, [...groups.values()], [])
@@ -145,13 +146,14 @@ export async function previewOffsetsForFailover(
 
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
 function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {
-  const { source, configs, groupStates } = context.runtime(linkId) ?? {}
+  const { source, configs, groupStates, sides } = context.runtime(linkId) ?? {}
   const mirrors = topics
     .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
     .filter(record => record.startOffsets.some((_, partition) => isRewindable(context.destination, record, partition)))
-  if (!source || !groupStates || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0) return undefined
+  if (!source || !groupStates || !sides || !configs?.must('consumer.offset.sync.enable') || mirrors.length === 0)
+    return undefined
   const partsOf = (signal: AbortSignal) =>
-    groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates }, kind), signal }))
+    groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates, sides }, kind), signal }))
   return { mirrors, source, configs, states: groupStates, partsOf, responseMs: configs.must(SOURCE_TIMEOUT_KEY) }
 }
 

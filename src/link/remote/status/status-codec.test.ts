@@ -31,6 +31,7 @@ const link = record({
   remoteClusterId: fc.option(text, { nil: undefined }),
   createdTimeMs: offset,
   groupFilters: fc.option(fc.string(), { nil: undefined }),
+  topicFilters: fc.option(fc.string(), { nil: undefined }),
   isPaused: fc.boolean(),
   problem: fc.option(fc.string(), { nil: undefined }),
 })

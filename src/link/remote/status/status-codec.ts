@@ -59,6 +59,7 @@ const linkTable = message({
     groupFilters: optionalString({ tag: 0 }),
     isPaused: bool({ tag: 1 }),
     problem: optionalString({ tag: 2 }),
+    topicFilters: optionalString({ tag: 3 }),
   },
 })
 

@@ -23,6 +23,8 @@ export interface LinkStatus {
   readonly createdTimeMs: number
   /** The link's `consumer.offset.group.filters`. Empty if it syncs no groups; undefined if not published. */
   readonly groupFilters: string | undefined
+  /** The filters with which a bidirectional link without a prefix creates mirrors. Undefined if it creates none. */
+  readonly topicFilters?: string | undefined
   /** `cluster.link.paused`. */
   readonly isPaused: boolean
   /** The error of the link's PeerCheck task. Undefined if there is none, or if it is not published. */

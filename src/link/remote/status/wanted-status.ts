@@ -63,6 +63,14 @@ function syncedGroups({ mode, configs }: LinkRecord): string | undefined {
     : ''
 }
 
+/** Published so that the peer applies this selection while it is the standby. */
+const selectedTopics = ({ mode, configs }: LinkRecord): string | undefined =>
+  mode === 'BIDIRECTIONAL' &&
+  !configs.get('cluster.link.prefix') &&
+  configs.get('auto.create.mirror.topics.enable') === 'true'
+    ? configs.get('auto.create.mirror.topics.filters')
+    : undefined
+
 interface OfLink {
   readonly link: LinkRecord
   readonly problem: string | undefined
@@ -197,5 +205,6 @@ const areEqual = (a: readonly PublishedConfig[], b: readonly PublishedConfig[]):
 function linkStatus(link: LinkRecord, problem: string | undefined): LinkStatus {
   const { linkId, name, mode, remoteClusterId, createdTimeMs, configs } = link
   const isPaused = new LinkConfigs(configs).must('cluster.link.paused')
-  return { linkId, name, mode, remoteClusterId, createdTimeMs, groupFilters: syncedGroups(link), isPaused, problem }
+  const [groupFilters, topicFilters] = [syncedGroups(link), selectedTopics(link)]
+  return { linkId, name, mode, remoteClusterId, createdTimeMs, groupFilters, topicFilters, isPaused, problem }
 }

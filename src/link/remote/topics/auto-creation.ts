@@ -3,6 +3,7 @@
 import type { TaskError } from '../../api/statuses.ts'
 import type { SourceTopic, SourceTopicConfig } from '../../ports/index.ts'
 import type { SourceStatusView } from '../status/source-chain.ts'
+import type { SharedSelection } from './shared-selection.ts'
 
 export class AutoCreation {
   /** Why the last attempt at a source topic failed, by its name. */
@@ -23,6 +24,8 @@ export interface DiscoveredTopic {
   readonly topic: SourceTopic
   /** What its cluster publishes of its mirrors. */
   readonly view: SourceStatusView
+  /** From the start of the round, because deriving it takes a pass over all mirrors. */
+  readonly shared: SharedSelection
   /** Its configs from DescribeConfigs. */
   readonly described: ReadonlyMap<string, SourceTopicConfig>
 }

@@ -6,7 +6,7 @@
 import type { OperationalError } from '../../../core/errors.ts'
 import { linkError } from '../../api/errors.ts'
 import { topicNameProblem } from '../../config/config-values.ts'
-import { decidingFilters, filterText } from '../../config/name-filters.ts'
+import { decidingFilters, filterText, isSelected } from '../../config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../config/topic-rules.ts'
 import { linkErrorOf } from '../../state/link-health.ts'
 import type { TopicOrigin } from '../status/chain-rules.ts'
@@ -174,21 +174,46 @@ function sourceIsReachable({ health }: LinkFacts): Condition {
     : unmet(name, reason, { detail, hint })
 }
 
+const AUTO_CREATE = 'auto.create.mirror.topics'
+
+function autoCreateApplies({ autoCreate, shared, name: link }: LinkFacts, isInherited: boolean): Condition {
+  const name = 'AUTO_CREATE_ENABLED'
+  if (isInherited && shared.isSplit)
+    return unmet(name, 'NO_PRIMARY_SIDE', {
+      detail:
+        "The link's other half selects the topic, but each cluster is the primary of some selected topics. " +
+        'Reverse the remaining topics, create the mirror manually, or exclude the topic at the other half.',
+    })
+  if (isInherited) return met(name, "This cluster is the standby, so the filters of the link's other half apply.")
+  if (shared.isSuspended)
+    return unmet(name, 'AUTO_CREATE_DISABLED', {
+      detail: "This cluster is the primary of the selected topics, so the link does not mirror the other one's.",
+      hint: 'Create the topic on this cluster, or create the mirror manually.',
+    })
+  if (autoCreate) return met(name, `Cluster link '${link}' creates mirrors automatically.`)
+  return unmet(name, 'AUTO_CREATE_DISABLED', {
+    detail: `No mirror has been created, and auto-creation is disabled on cluster link '${link}'.`,
+    hint: `Create the mirror, or set ${AUTO_CREATE}.enable=true with ${AUTO_CREATE}.filters that include it.`,
+  })
+}
+
+/** The own filters decide about every topic that they name, so that an EXCLUDE on either half holds there. */
+function inheritsFilters({ autoCreate, filters, shared }: LinkFacts, topic: string): boolean {
+  if (!isSelected(shared.inherited, topic)) return false
+  const { include, exclude } = decidingFilters(filters, topic)
+  return !exclude && !(include && autoCreate && !shared.isSuspended)
+}
+
 export function filterConditions({ sourceTopic, link }: Pick<TopicFacts, 'sourceTopic' | 'link'>): Condition[] {
-  const { autoCreate, filters, name } = link
+  const isInherited = !isLeftOutOfAutoCreate(sourceTopic) && inheritsFilters(link, sourceTopic)
+  const filters = isInherited ? link.shared.inherited : link.filters
   const { include, exclude } = decidingFilters(filters, sourceTopic)
-  const key = 'auto.create.mirror.topics'
-  const enabled = autoCreate
-    ? met('AUTO_CREATE_ENABLED', `Cluster link '${name}' creates mirrors automatically.`)
-    : unmet('AUTO_CREATE_ENABLED', 'AUTO_CREATE_DISABLED', {
-        detail: `No mirror has been created, and auto-creation is disabled on cluster link '${name}'.`,
-        hint: `Create the mirror, or set ${key}.enable=true with ${key}.filters that include it.`,
-      })
+  const enabled = autoCreateApplies(link, isInherited)
   const included = include
     ? met('INCLUDED_BY_FILTER', `${filterText(include)} matches the topic.`)
     : unmet('INCLUDED_BY_FILTER', 'NOT_INCLUDED', {
         detail: filters.length === 0 ? 'The link has no topic filters.' : 'No INCLUDE filter matches the topic.',
-        hint: `Add a filter to ${key}.filters, or create the mirror manually.`,
+        hint: `Add a filter to ${AUTO_CREATE}.filters, or create the mirror manually.`,
       })
   const leftOut = isLeftOutOfAutoCreate(sourceTopic)
   const detail = exclude
@@ -198,7 +223,9 @@ export function filterConditions({ sourceTopic, link }: Pick<TopicFacts, 'source
     exclude || leftOut
       ? unmet('NOT_EXCLUDED_BY_FILTER', exclude ? 'EXCLUDED' : 'LEFT_OUT', {
           detail,
-          hint: exclude ? `Change ${key}.filters, or create the mirror manually.` : 'Create the mirror manually.',
+          hint: exclude
+            ? `Change ${AUTO_CREATE}.filters, or create the mirror manually.`
+            : 'Create the mirror manually.',
         })
       : met('NOT_EXCLUDED_BY_FILTER', 'No EXCLUDE filter matches the topic.')
   return [enabled, included, excluded]

@@ -11,6 +11,7 @@ import type { LinkHealth } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { TopicOrigin, TopicOrigins } from '../status/chain-rules.ts'
+import type { SharedSelection } from './shared-selection.ts'
 
 /** The result of describing the topic at the source. */
 export type AtSource =
@@ -29,6 +30,7 @@ export interface LinkFacts {
   readonly isPaused: boolean
   readonly autoCreate: boolean
   readonly filters: readonly NameFilter[]
+  readonly shared: SharedSelection
   /** Undefined until the link has started on this node. */
   readonly health: LinkHealth | undefined
 }
@@ -75,6 +77,7 @@ export function linkFacts(
   { linkId, name }: Pick<LinkRecord, 'linkId' | 'name'>,
   configs: LinkConfigs,
   health: LinkHealth | undefined,
+  shared: SharedSelection,
 ): LinkFacts {
   return {
     linkId,
@@ -83,6 +86,7 @@ export function linkFacts(
     isPaused: configs.must('cluster.link.paused'),
     autoCreate: configs.must('auto.create.mirror.topics.enable'),
     filters: parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters'),
+    shared,
     health,
   }
 }

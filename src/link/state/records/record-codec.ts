@@ -29,7 +29,9 @@ import {
   sourceEpochsVersion,
 } from './source-epochs-record.ts'
 import {
+  COMMON_ACL_KEY_PREFIX,
   CUT_KEY_PREFIX,
+  commonAclKey,
   coordinatorKey,
   cutKey,
   encodeStateKey,
@@ -58,6 +60,7 @@ export type StateChangeRecord =
   | { readonly kind: 'source-epochs'; readonly record: SourceEpochsRecord }
   | { readonly kind: 'group-offsets'; readonly record: GroupOffsetsRecord }
   | { readonly kind: 'owned-acl'; readonly record: OwnedAclRecord }
+  | { readonly kind: 'common-acl'; readonly record: OwnedAclRecord }
   /** The link that an unreadable record belongs to must stop acting. */
   | Undecoded
 
@@ -91,6 +94,9 @@ export const groupOffsetsStateRecord = (group: GroupOffsetsRecord): StateRecord 
 
 export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
   record(ownedAclKey(owned.linkId, aclText(owned.acl)), ownedAclVersion, encodeOwnedAcl(owned))
+
+export const commonAclStateRecord = (common: OwnedAclRecord): StateRecord =>
+  record(commonAclKey(common.linkId, aclText(common.acl)), ownedAclVersion, encodeOwnedAcl(common))
 
 /** The no-op that a new coordinator commits before it decides anything. Version 1 carries the secret key id. */
 export const coordinatorStateRecord = (keyId?: string): StateRecord =>
@@ -144,6 +150,8 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
     default:
       if (key.name === reservedIdsKey.name) return { kind: 'reserved-ids', ranges: decodeReservedIds(body) }
       if (key.name === recoveryKey(key.scope).name) return { kind: 'recovery', record: decodeRecovery(body, key.scope) }
+      if (key.name.startsWith(COMMON_ACL_KEY_PREFIX))
+        return { kind: 'common-acl', record: decodeOwnedAcl(body, key.scope) }
       if (key.name.startsWith(CUT_KEY_PREFIX))
         return {
           kind: 'cut',

@@ -88,5 +88,14 @@ export const ownedAclKey = (linkId: Uuid, acl: string): StateKey => ({
   partition: -1,
 })
 
+export const COMMON_ACL_KEY_PREFIX = 'common-acl/'
+
+/** Earlier releases read a record of this kind as a coordinator's no-op. */
+export const commonAclKey = (linkId: Uuid, acl: string): StateKey => ({
+  ...coordinatorKey,
+  scope: linkId,
+  name: COMMON_ACL_KEY_PREFIX + acl,
+})
+
 /** The key as text, for maps and messages. */
 export const stateKeyText = (key: StateKey): string => `${key.kind}/${key.scope}/${key.name}/${key.partition}`

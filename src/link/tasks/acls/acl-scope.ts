@@ -49,6 +49,8 @@ export interface AclScope {
   readonly configs: LinkConfigs
   /** The source topics that have a mirror, also a stopped one. */
   readonly mirrored: readonly string[]
+  /** The topic filters of the other half of a bidirectional link, while they apply here. */
+  readonly inherited?: readonly NameFilter[]
   /** The names under which the link authenticates. */
   readonly users: readonly string[]
 }
@@ -57,7 +59,10 @@ export interface AclScope {
  * An ACL does not say which groups and transactional ids belong to a topic. Unless a filter names them, those of the
  * topics' principals count. Cluster ACLs never do.
  */
-export function aclsInScope(acls: readonly AclBinding[], { configs, mirrored, users }: AclScope): Set<AclBinding> {
+export function aclsInScope(
+  acls: readonly AclBinding[],
+  { configs, mirrored, inherited = [], users }: AclScope,
+): Set<AclBinding> {
   const topics = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
   // A group that has moved is excluded from the offset sync, and still needs its ACLs.
   const groups = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters').filter(isInclude)
@@ -68,6 +73,7 @@ export function aclsInScope(acls: readonly AclBinding[], { configs, mirrored, us
       aclResourceTypes[acl.resourceType] === 'TOPIC' &&
       (names.has(acl.resourceName) ||
         overlaps(topics, acl) ||
+        overlaps(inherited, acl) ||
         (isWide(acl) && mirrored.some(each => covers(acl, each)))),
   )
   const mayUseTopics = usersOf(ofTopics, mirrored)

@@ -1,4 +1,4 @@
-/** AclSync: copies the source's ACLs to this cluster, and deletes those that it created when the source drops them. */
+/** AclSync: copies the source's ACLs to this cluster, and deletes those that it owns when the source drops them. */
 
 import { isCidr } from '../../../core/cidr.ts'
 import { coveredBy } from '../../../core/evidence.ts'
@@ -8,18 +8,29 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
+import { sharedSelection } from '../../remote/topics/shared-selection.ts'
 import { lateBlocksOf } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { aclDirection, type DirectionFacts, isPeers } from './acl-direction.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { aclsInScope } from './acl-scope.ts'
+import { forgetCommon, lockstepPrincipals, portions, recordCommon, wasCommonAcl } from './common-acls.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
+import { hasFenceShape } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
-import { type WithheldChange, type WithheldChanges, withheldCreations, withheldDeletions } from './withheld-changes.ts'
+import {
+  type AclDirection,
+  type WithheldChange,
+  type WithheldChanges,
+  withheldCreations,
+  withheldDeletions,
+} from './withheld-changes.ts'
 
 export interface AclSyncParts
   extends Pick<
@@ -30,6 +41,7 @@ export interface AclSyncParts
   readonly source: SourceCluster
   readonly filters: readonly AclFilter[]
   readonly configs: LinkConfigs
+  readonly sides: () => PrimarySides
   /** Called with the source's ACLs. */
   readonly fencesAtSource: (acls: readonly AclBinding[]) => Promise<FenceOf>
   readonly mayBeUnpublishedFence: (acl: AclBinding) => boolean
@@ -39,12 +51,10 @@ export interface AclSyncParts
   readonly signal: AbortSignal
 }
 
-/** ACLs created or deleted in one step. */
-const atOnce = 1000
-
 export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[]> {
   const { source, filters, signal } = parts
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
+  const before = parts.sides()
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
   const fenceAtSource = await parts.fencesAtSource(there.acls)
@@ -54,12 +64,18 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const cutover = parts.desired.link(parts.linkId)?.cutover
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
-  const atSource = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource).filter(
-    acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl),
+  const unfenced = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource)
+  const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
+  const present = new Set(here.acls.map(aclText))
+  await recordCommon(
+    parts,
+    unfenced.filter(acl => present.has(aclText(acl)) && isInScope(acl) && isOriginal(parts, acl)),
   )
+  await followDeletions(parts, facts, { there: there.acls, here: here.acls })
   return await reconcile(parts, {
-    atSource,
-    present: new Set(here.acls.map(aclText)),
+    atSource: unfenced.filter(acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl)),
+    present,
+    direction: aclDirection({ ...facts, sides: parts.sides() }),
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
@@ -67,13 +83,44 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   })
 }
 
+/** True for a selected entry that neither the link nor, as far as its shape shows, a write fence has created. */
+function isOriginal({ desired, linkId, filters }: AclSyncParts, acl: AclBinding): boolean {
+  const mayBeFence = (isDeny(acl) || acl.principal === 'User:*') && hasFenceShape(acl, true)
+  return !mayBeFence && isAclSelected(filters, acl) && !desired.ownsAcl(linkId, acl)
+}
+
+/**
+ * A former primary has the entries that its administrator created. The link takes one over once the new primary has
+ * deleted its copy, or the next switch would undo that revocation.
+ */
+async function followDeletions(
+  parts: AclSyncParts,
+  facts: DirectionFacts,
+  { there, here }: Record<'there' | 'here', readonly AclBinding[]>,
+): Promise<void> {
+  const deleted = without(parts.desired.commonAcls(parts.linkId), there)
+  if (deleted.length === 0) return
+  const onNeither = without(deleted, here)
+  await forgetCommon(parts, onNeither)
+  const spared = lockstepPrincipals(here)
+  const revoked = without(deleted, onNeither).filter(
+    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal),
+  )
+  for (const portion of portions(revoked)) await own(parts, portion)
+}
+
 /** An entry that the link owns stays in scope, so that a narrower selection revokes nothing. */
 async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<(acl: AclBinding) => boolean> {
   const { configs, desired, linkId, source } = parts
   if (configs.must('acl.sync.scope') === 'ALL') return () => true
   const users = await source.admin.ownUserNames()
-  const mirrored = desired.mirrorsOf(linkId).map(({ sourceTopic }) => sourceTopic)
-  const inScope = new Set([...aclsInScope(acls, { configs, mirrored, users })].map(aclText))
+  const sides = parts.sides()
+  const { inherited } = sharedSelection(configs, () => sides)
+  // The primary's half needs the same scope as the standby's, to record the entries that both clusters have.
+  const ofPeer = sides.ofLink === 'local' ? sides.topics.map(({ name }) => name) : []
+  const mirrored = [...desired.mirrorsOf(linkId).map(({ sourceTopic }) => sourceTopic), ...ofPeer]
+  const scope = { configs, mirrored, users, inherited: sides.ofLink === 'local' ? sides.peerSelection : inherited }
+  const inScope = new Set([...aclsInScope(acls, scope)].map(aclText))
   return acl => inScope.has(aclText(acl)) || desired.ownsAcl(linkId, acl)
 }
 
@@ -100,14 +147,20 @@ interface Comparison {
   readonly isIgnored: (acl: AclBinding) => boolean
   readonly allowsIfNoAcl: boolean
   readonly access: StoppedMirrorAccess
+  readonly direction: AclDirection
 }
 
 /** A DENY is created before the ALLOW entries that it limits and deleted after them, so no step widens access. */
 async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<TaskError[]> {
-  const { atSource, present, isIgnored, access } = comparison
+  const { atSource, present, isIgnored, access, direction } = comparison
   const wanted = atSource.filter(acl => isAclSelected(parts.filters, acl))
   const absent = wanted.filter(acl => !present.has(aclText(acl)))
-  const creations = withheldCreations(access, absent)
+  const creations = withheldCreations(access, absent, direction)
+  // The link is about to disown the entries that were deleted here, and must not take them for new ones afterwards.
+  await recordCommon(
+    parts,
+    creations.map(({ acl }) => acl).filter(acl => parts.desired.ownsAcl(parts.linkId, acl)),
+  )
   const selected = except(wanted, creations)
   const ignored = selected.filter(isIgnored)
   const supported = selected.filter(acl => !isIgnored(acl))
@@ -125,7 +178,10 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
   await deleteSurplus(parts, surplus)
-  reportWithheld(parts, [...creations, ...deletions])
+  reportWithheld(
+    parts,
+    [...creations, ...deletions].filter(({ isOfStandby }) => !isOfStandby),
+  )
 
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]
   parts.refusals.keep([...missing, ...surplus])
@@ -159,11 +215,11 @@ interface DeletionPlan {
 function planDeletions(
   unwanted: readonly AclBinding[],
   creations: readonly WithheldChange[],
-  { present, access, allowsIfNoAcl }: Comparison,
+  { present, access, direction, allowsIfNoAcl }: Comparison,
 ): DeletionPlan {
   const existing = unwanted.filter(acl => present.has(aclText(acl)))
   const enforced = existing.filter(acl => !isPlaceholder(acl))
-  const deletions = withheldDeletions(access, enforced, creations)
+  const deletions = withheldDeletions(access, enforced, creations, direction)
   const substitutes = except(existing, deletions)
     .filter(old => allowsIfNoAcl && creations.some(({ acl }) => sharesResource(acl, old)))
     .map(placeholderOf)
@@ -190,7 +246,7 @@ function reportWithheld({ withheldChanges, logger }: AclSyncParts, changes: read
   const added = changes.find(({ acl }) => !known.has(aclText(acl)))
   withheldChanges.latest = changes
   if (added)
-    logger.warn('withholding ACL changes that affect stopped mirrors; lockstep acl list shows them', {
+    logger.warn('withholding ACL changes that affect writable topics; lockstep acl list shows them', {
       count: changes.length,
       first: `${added.change} ${formatAcl(added.acl)}`,
     })
@@ -344,10 +400,4 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   )
   const deleted = unshared.length - refused.length
   if (deleted > 0) logger.info('deleting ACLs that were removed at the source', { deleted })
-}
-
-function portions(acls: readonly AclBinding[]): AclBinding[][] {
-  const parts: AclBinding[][] = []
-  for (let from = 0; from < acls.length; from += atOnce) parts.push(acls.slice(from, from + atOnce))
-  return parts
 }

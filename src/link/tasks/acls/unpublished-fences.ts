@@ -31,7 +31,7 @@ export function unpublishedFences(
   }
 }
 
-function hasFenceShape(acl: AclBinding, ofClientMode: boolean): boolean {
+export function hasFenceShape(acl: AclBinding, ofClientMode: boolean): boolean {
   const isOnTopic = aclResourceTypes[acl.resourceType] === 'TOPIC' && aclPatternTypes[acl.patternType] === 'LITERAL'
   if (!isOnTopic || acl.host !== '*') return false
   const operation = aclOperations[acl.operation] ?? ''

@@ -1,6 +1,6 @@
 /**
- * Selects the changes at the source that ACL sync withholds for the sake of stopped mirrors: those that would reduce
- * access to one, and those that without them would grant access that neither cluster grants now.
+ * Selects the changes at the source that ACL sync withholds for the sake of stopped mirrors or of the primary side,
+ * and the changes that without them would grant access that neither cluster grants now.
  */
 
 import { formatAcl } from '../../ports/acl-names.ts'
@@ -11,10 +11,15 @@ import { isDeny, limits } from './withheld-acls.ts'
 export interface WithheldChange {
   readonly change: 'CREATE' | 'DELETE'
   readonly acl: AclBinding
-  /** One of the stopped mirrors that the change is withheld for. */
+  /** One of the writable topics that the change is withheld for. */
   readonly topic: string
   readonly reason: string
+  /** The standby differs from this cluster. That is not listed, because the change is not to be applied here. */
+  readonly isOfStandby?: true
 }
+
+/** Returns the change if it does not come from the entry's primary side. */
+export type AclDirection = (change: WithheldChange['change'], acl: AclBinding) => WithheldChange | undefined
 
 /** The result of a link's last comparison on this node. It is not stored, because every round derives it again. */
 export interface WithheldChanges {
@@ -25,19 +30,25 @@ export interface WithheldChanges {
 const ALLOW = 3
 
 /** `missing`: the entries that the source has and this cluster lacks. DENY entries come first in the result. */
-export function withheldCreations(access: StoppedMirrorAccess, missing: readonly AclBinding[]): WithheldChange[] {
+export function withheldCreations(
+  access: StoppedMirrorAccess,
+  missing: readonly AclBinding[],
+  direction: AclDirection,
+): WithheldChange[] {
   const asFirstAcl = (acl: AclBinding): WithheldChange | undefined => {
     const topic = access.closedBy(acl)
     if (topic === undefined) return undefined
     const reason = `It would be the first ACL on an open resource, and could lock out clients of the stopped mirror "${topic}".`
     return { change: 'CREATE', acl, topic, reason }
   }
-  const denies = missing.filter(isDeny).flatMap(acl => reducing('CREATE', acl, access) ?? asFirstAcl(acl) ?? [])
+  const denies = missing
+    .filter(isDeny)
+    .flatMap(acl => reducing('CREATE', acl, access) ?? direction('CREATE', acl) ?? asFirstAcl(acl) ?? [])
   const allows = missing
     .filter(acl => !isDeny(acl))
     .flatMap(acl => {
       const deny = denies.find(withheld => limits(withheld.acl, acl))
-      return deny ? dependent('CREATE', acl, deny) : (asFirstAcl(acl) ?? [])
+      return direction('CREATE', acl) ?? (deny ? dependent('CREATE', acl, deny) : (asFirstAcl(acl) ?? []))
     })
   return [...denies, ...allows]
 }
@@ -47,14 +58,17 @@ export function withheldDeletions(
   access: StoppedMirrorAccess,
   surplus: readonly AclBinding[],
   creations: readonly WithheldChange[],
+  direction: AclDirection,
 ): WithheldChange[] {
-  const allows = surplus.filter(acl => !isDeny(acl)).flatMap(acl => reducing('DELETE', acl, access) ?? [])
+  const allows = surplus
+    .filter(acl => !isDeny(acl))
+    .flatMap(acl => reducing('DELETE', acl, access) ?? direction('DELETE', acl) ?? [])
   const newDenies = creations.filter(({ acl }) => isDeny(acl))
   const denies = surplus.filter(isDeny).flatMap(deny => {
     // A DENY stays while it limits an ALLOW that stays, or while the DENY that replaces it is withheld.
     const overlaps = ({ acl }: WithheldChange): boolean => limits(deny, { ...acl, permissionType: ALLOW })
     const cause = allows.find(overlaps) ?? newDenies.find(overlaps)
-    return cause ? dependent('DELETE', deny, cause) : []
+    return cause ? dependent('DELETE', deny, cause) : (direction('DELETE', deny) ?? [])
   })
   return [...allows, ...denies]
 }

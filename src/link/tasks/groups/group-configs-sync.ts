@@ -15,6 +15,7 @@ import {
   overridesOf,
 } from '../../comparison/compare-group-configs.ts'
 import type { Destination, DestinationAdmin, SourceCluster } from '../../ports/index.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { inWaves } from '../group-waves.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import type { GroupKind } from './group-kinds.ts'
@@ -77,6 +78,7 @@ interface SyncParts extends ConfigReadParts {
   readonly destination: Destination
   readonly admin: () => DestinationAdmin
   readonly kind: GroupKind
+  readonly sides: () => PrimarySides
   readonly clock: Clock
 }
 
@@ -206,7 +208,9 @@ async function syncGroup(
   const owned = new Map<string, readonly string[]>()
   for (const [key, value] of present) {
     const before = known.owned?.get(key) ?? []
-    if (wanted.get(key) === value || known.isAdopted || before.includes(value)) owned.set(key, [value])
+    // A value that the source lacks stays, because the source may have refused it while it was the standby.
+    const isReplaced = wanted.has(key) && parts.sides().isFormerPrimary
+    if (wanted.get(key) === value || isReplaced || known.isAdopted || before.includes(value)) owned.set(key, [value])
   }
   Object.assign(known, { owned: owned.size > 0 ? owned : undefined, isAdopted: false })
   const writable = configDifferences(wanted, present).filter(({ key }) => !present.has(key) || owned.has(key))

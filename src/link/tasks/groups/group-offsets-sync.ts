@@ -15,8 +15,9 @@ import { taskErrorOf } from '../sync-task.ts'
 import { kindOf } from './group-kinds.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { type GroupsToSyncParts, groupsToSync } from './groups-to-sync.ts'
-import { placeText, planGroup, type Rewind, recordOf, rewindOf } from './plan-group.ts'
+import { type GroupPlan, placeText, planGroup, type Rewind, recordOf, rewindOf, skipOf } from './plan-group.ts'
 import { UNSTABLE_REMEDY, type UnstableCommit } from './stable-offsets.ts'
+import { isSuperseded, isSyncedBack } from './standby-commits.ts'
 import { localMirrors, type SyncedTopics } from './synced-topics.ts'
 import { type GroupToSync, type WriteGroupParts, writeGroup } from './write-group.ts'
 
@@ -153,6 +154,8 @@ export interface GroupsBehind {
   readonly committing: string[]
   /** For each group that would resume below its source offset, the first such partition. */
   readonly rewound: (Rewind & { readonly group: string })[]
+  /** The same for the groups that would resume above it. */
+  readonly skipping: (Rewind & { readonly group: string })[]
 }
 
 export interface GroupComparison {
@@ -173,7 +176,10 @@ export async function groupsBehind(
 ): Promise<GroupComparison> {
   const { states, kind, filters, destination } = parts
   const byTopic = new Map<string, GroupsBehind>(
-    mirrors.map(({ mirrorTopic }) => [mirrorTopic, { behind: [], inUse: [], committing: [], rewound: [] }]),
+    mirrors.map(({ mirrorTopic }) => [
+      mirrorTopic,
+      { behind: [], inUse: [], committing: [], rewound: [], skipping: [] },
+    ]),
   )
   if (filters.length === 0) return { byTopic, problem: undefined }
   const knownGroups = states
@@ -198,17 +204,20 @@ export async function groupsBehind(
 
 /** Resolves to the state record that a sync would write. */
 async function compareGroup(
-  { kind, destination, desired, linkId, states }: GroupOffsetsParts,
+  parts: GroupOffsetsParts,
   { group, sourceGroup, wanted }: GroupToSync,
   byTopic: ReadonlyMap<string, GroupsBehind>,
 ): Promise<readonly WrittenOffset[]> {
+  const { kind, destination, desired, linkId, states } = parts
   // A sync may commit during the read. Only what was committed before it can have been replaced by a client.
   const committed = new Set(desired.groupOffsets(linkId, group).filter(own => states.isCommitted(group, own)))
   const here = await kind.here(destination, group)
   // A group that cannot be read is not known to be in sync.
   const { offsets = [], hasMembers = false } = here.kind === 'offsets' ? here : {}
   const written = desired.groupOffsets(linkId, group)
-  const plan = planGroup({ wanted, here: offsets, written, isCommitted: own => committed.has(own) })
+  const mayOverwrite = (conflict: GroupPlan['conflicts'][number]): boolean =>
+    !hasMembers && isSuperseded(parts, group, conflict)
+  const plan = planGroup({ wanted, here: offsets, written, isCommitted: own => committed.has(own), mayOverwrite })
   for (const topic of new Set([...plan.writes, ...plan.conflicts].map(offset => offset.topic))) {
     byTopic.get(topic)?.behind.push(group)
     if (hasMembers) byTopic.get(topic)?.inUse.push(group)
@@ -217,8 +226,11 @@ async function compareGroup(
     for (const topic of new Set(wanted.map(offset => offset.topic))) byTopic.get(topic)?.committing.push(sourceGroup)
   // A client's commit at the end of a lagging mirror becomes a conflict when the mirror catches up.
   const foreign = [...plan.conflicts, ...plan.equal.map(offset => ({ ...offset, here: offset.offset }))]
-  const rewinds = foreign.flatMap(offset => rewindOf(offset, offset.here) ?? [])
+  const rewinds = foreign.filter(offset => !mayOverwrite(offset)).flatMap(offset => rewindOf(offset, offset.here) ?? [])
   for (const [topic, [first]] of Map.groupBy(rewinds, rewind => rewind.topic))
     if (first) byTopic.get(topic)?.rewound.push({ ...first, group })
+  const skips = plan.conflicts.flatMap(offset => skipOf(offset, offset.here) ?? [])
+  for (const [topic, [first]] of Map.groupBy(skips, skip => skip.topic))
+    if (first && !isSyncedBack(parts.sides(), group)) byTopic.get(topic)?.skipping.push({ ...first, group })
   return recordOf([...plan.writes, ...plan.owned], { here: offsets, written }, states.points.kept)
 }

@@ -41,6 +41,8 @@ interface GroupKnowledge {
   readonly written: readonly WrittenOffset[]
   /** Whether the recorded offset is known to be committed. Otherwise the one that it replaced may still be here. */
   isCommitted(written: WrittenOffset): boolean
+  /** Whether the source's commit replaces a client's. */
+  mayOverwrite?(conflict: GroupPlan['conflicts'][number]): boolean
 }
 
 /** Longer metadata stays in memory only, so that the state record of a group with many partitions stays small. */
@@ -53,8 +55,8 @@ const STORED_TIME_PERIOD_MS = 600_000
 export const placeText = ({ topic, partition }: { readonly topic: string; readonly partition: number }): string =>
   `${topic}/${partition}`
 
-/** The link overwrites only what it wrote last, because clients that are not group members also commit. */
-export function planGroup({ wanted, here, written, isCommitted }: GroupKnowledge): GroupPlan {
+/** By default, the link overwrites only what it wrote last, because clients that are not group members also commit. */
+export function planGroup({ wanted, here, written, isCommitted, mayOverwrite }: GroupKnowledge): GroupPlan {
   const present = new Map(here.map(offset => [placeText(offset), offset]))
   const ours = new Map(written.map(offset => [placeText(offset), offset]))
   const plan: GroupPlan = { writes: [], conflicts: [], peers: [], owned: [], equal: [] }
@@ -66,12 +68,13 @@ export function planGroup({ wanted, here, written, isCommitted }: GroupKnowledge
     else if (value === undefined) plan.writes.push(offset)
     else if (own && (value.offset === own.offset || (value.offset === own.previousOffset && !isCommitted(own))))
       plan.writes.push(offset)
+    else if (mayOverwrite?.({ ...offset, here: value.offset })) plan.writes.push(offset)
     else plan.conflicts.push({ ...offset, here: value.offset })
   }
   return plan
 }
 
-/** A commit here that the link does not overwrite, and that is below the source's. */
+/** A commit here that the link does not overwrite, and that differs from the source's. */
 export interface Rewind {
   readonly topic: string
   readonly partition: number
@@ -86,6 +89,14 @@ export const rewindReason = (group: string, { topic, partition, here, atSource }
   `group "${group}" would be rewound from ${atSource} to ${here} in ${topic}-${partition}, ` +
   'which a client committed on this ' +
   `cluster. To take the source's offsets, run lockstep group adopt ${group}. To keep these, exclude it from the sync`
+
+export const skipOf = ({ topic, partition, offset, commit }: WantedOffset, here: number): Rewind | undefined =>
+  here > Math.max(offset, commit.offset) ? { topic, partition, here, atSource: commit.offset } : undefined
+
+export const skipReason = (group: string, { topic, partition, here, atSource }: Rewind): string =>
+  `group "${group}" would skip from ${atSource} to ${here} in ${topic}-${partition}, which a client committed on ` +
+  `this cluster. To take the source's offsets, stop that client and run lockstep group adopt ${group}. ` +
+  'To keep these, exclude the group from the sync'
 
 export const isClamped = ({ offset, commit }: WantedOffset): boolean => offset !== commit.offset
 

@@ -1,6 +1,6 @@
 /** Syncs back the offsets that groups commit in the peer's mirrors of this cluster's topics (REMOTE_MIRROR). */
 import type { TaskError } from '../../api/statuses.ts'
-import { includesType, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
+import { includesType, parsePublishedFilters } from '../../config/name-filters.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { SourceStatusView } from '../../remote/status/source-chain.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -32,15 +32,8 @@ export async function syncRemoteMirrorOffsets(parts: RemoteMirrorOffsetsParts): 
     ({ topicType, topic, partition }) => topicType !== 'REMOTE_MIRROR' || topics.isSynced(topic, partition),
   )
   if (topics.topics.length === 0) return []
-  return await syncGroupOffsets({ ...parts, peerFilters: publishedFilters(peer.link.groupFilters) }, topics)
-}
-
-/** Undefined if the peer publishes no filters, or this version cannot parse them. */
-function publishedFilters(text: string | undefined): readonly NameFilter[] | undefined {
-  if (text === undefined) return undefined
-  try {
-    return parseNameFilters(text, 'groupFilters')
-  } catch {
-    return undefined
-  }
+  return await syncGroupOffsets(
+    { ...parts, peerFilters: parsePublishedFilters(peer.link.groupFilters, 'groupFilters') },
+    topics,
+  )
 }

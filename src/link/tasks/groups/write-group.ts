@@ -6,11 +6,13 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
 import type { GroupCommit } from '../../ports/index.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupKind } from './group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
 import { isClamped, placeText, planGroup, type Rewind, recordOf, rewindOf, type WantedOffset } from './plan-group.ts'
+import { isSuperseded } from './standby-commits.ts'
 import type { SyncedTopics } from './synced-topics.ts'
 
 /** A group of the source with what it should have here. */
@@ -29,6 +31,7 @@ export interface WriteGroupParts
   /** The filters can change while a round runs. */
   readonly filtersNow: () => readonly NameFilter[]
   readonly states: GroupSyncStates
+  readonly sides: () => PrimarySides
   readonly signal: AbortSignal
 }
 
@@ -85,7 +88,12 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
     throw new Error(found.message)
   }
   const known = { here: found.offsets, written: desired.groupOffsets(linkId, group) }
-  const plan = planGroup({ ...known, wanted, isCommitted: own => states.isCommitted(group, own) })
+  const plan = planGroup({
+    ...known,
+    wanted,
+    isCommitted: own => states.isCommitted(group, own),
+    mayOverwrite: conflict => !found.hasMembers && isSuperseded(parts, group, conflict),
+  })
   // An earlier commit of the same offset would pass for this one. If this one failed, the offset that it was to replace
   // would then look like a client's.
   const present = new Map(found.offsets.map(here => [placeText(here), here.offset]))

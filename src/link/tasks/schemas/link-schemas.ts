@@ -7,6 +7,7 @@ import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { schemaSyncSettings } from '../../config/schema-settings.ts'
 import { type SchemaSync, SchemaSyncError, type SubjectResult } from '../../ports/index.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { noSchemas, type SchemasRecord } from '../../state/records/schemas-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
@@ -14,7 +15,9 @@ import { topicError } from '../sync-task.ts'
 import { type SchemaFacts, SchemaStatus, schemaTaskError } from './schema-status.ts'
 import { SubjectRules } from './subject-rules.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'openSchemaSync' | 'coordinates' | 'clock' | 'logger'>
+type Parts = Pick<EngineParts, 'desired' | 'linkChanges' | 'openSchemaSync' | 'coordinates' | 'clock' | 'logger'> & {
+  readonly sides: () => PrimarySides
+}
 
 /** Each record of the time rewrites the link's record. */
 const RECORD_TIME_EVERY_MS = 60_000
@@ -133,10 +136,10 @@ export class LinkSchemas {
   }
 
   #rules(): SubjectRules {
-    const { desired } = this.#parts
+    const { desired, sides } = this.#parts
     const link = desired.link(this.#linkId)
     const isEnding = this.#isDeleting || !link || link.deletingSinceMs !== undefined
-    return new SubjectRules(this.#configs(), desired.mirrorsOf(this.#linkId), { isEnding })
+    return new SubjectRules(this.#configs(), desired.mirrorsOf(this.#linkId), { isEnding, sides })
   }
 
   /** Another coordinator may change the destination, so nothing that this one has seen stays true. */

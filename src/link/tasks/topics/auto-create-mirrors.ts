@@ -38,7 +38,8 @@ const batchSize = 2000
 /** Runs one round. Resolves to the errors of included topics that could not be mirrored. */
 export async function autoCreateMirrors(parts: AutoCreateParts): Promise<readonly TaskError[]> {
   const { source, link, memory, signal } = parts
-  if (!link.filters.some(({ filterType }) => filterType === 'INCLUDE')) return [misconfigured]
+  if (![...link.filters, ...link.shared.inherited].some(({ filterType }) => filterType === 'INCLUDE'))
+    return [misconfigured]
   if (link.isPaused) return []
   const listed = await source.describeTopics('all', signal)
   const topics = listed.filter(topic => topic.partitions.length > 0).sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -83,6 +84,8 @@ const exclusions: ReadonlySet<string> = new Set([
   'NEVER_MIRRORED',
   'LOOP',
   'SOURCE_IS_MIRROR',
+  'AUTO_CREATE_DISABLED',
+  'NO_PRIMARY_SIDE',
   'NOT_INCLUDED',
   'EXCLUDED',
   'LEFT_OUT',
@@ -169,7 +172,13 @@ async function createBatch(
     if (signal.aborted) return
     try {
       const described = known?.get(topic.name) ?? (await describeConfigs(parts, [topic], true))?.get(topic.name)
-      await parts.create({ clusterId, topic, view: round.view, described: described ?? new Map() })
+      await parts.create({
+        clusterId,
+        topic,
+        view: round.view,
+        shared: parts.link.shared,
+        described: described ?? new Map(),
+      })
     } catch (error) {
       if (signal.aborted || (error instanceof SourceError && isOfSource(error.failure))) throw error
       round.attempts.set(topic.name, creationError(error, topic.name))

@@ -1,8 +1,12 @@
-/** Builds the `kafka-acls` command that applies a withheld ACL change by hand. Used by the route of a link's ACLs. */
-import { operationWord, shellWord } from '../core/shell-words.ts'
-import type { WithheldAclChangeView } from '../link/index.ts'
+/** Builds the `kafka-acls` command that creates or deletes one ACL by hand. */
+import { operationWord, shellWord } from './shell-words.ts'
 
-export function aclCommand({ change, acl }: Pick<WithheldAclChangeView, 'change' | 'acl'>): string {
+/** An ACL with the names that Kafka's tools use for its codes. */
+export type AclWords = Readonly<
+  Record<'resourceType' | 'resourceName' | 'patternType' | 'principal' | 'host' | 'operation' | 'permission', string>
+>
+
+export function aclCommand({ change, acl }: { readonly change: 'CREATE' | 'DELETE'; readonly acl: AclWords }): string {
   const permission = acl.permission.toLowerCase()
   const resource = `--${acl.resourceType.toLowerCase().replaceAll('_', '-')}`
   const words = [

@@ -1,0 +1,54 @@
+/** Finds the permissions that the primary has revoked, and that a failover would give back. */
+import { aclCommand } from '../../../core/acl-command.ts'
+import { finding } from '../../../core/findings.ts'
+import { listed } from '../../../core/listed.ts'
+import type { Finding } from '../../api/cutover-api.ts'
+import type { AccessComparison } from '../../comparison/compare-access.ts'
+import { allowed, EffectiveAccess } from '../../comparison/effective-access.ts'
+import { aclResourceTypes, aclText, aclWords, coversName, formatAcl } from '../../ports/acl-names.ts'
+import type { AclBinding } from '../../ports/index.ts'
+import { type DirectionFacts, sideOfAcl } from '../../tasks/acls/acl-direction.ts'
+import { lockstepPrincipals } from '../../tasks/acls/common-acls.ts'
+import { isDeny, isPlaceholder } from '../../tasks/acls/withheld-acls.ts'
+
+const TYPES = ['TOPIC', 'GROUP', 'TRANSACTIONAL_ID', 'CLUSTER'] as const
+const COMMANDS_MAX = 100
+
+/**
+ * A former primary may not have seen an entry on both clusters, for example if its half of the link syncs no ACLs.
+ * Every permission on the compared resources that only it grants therefore counts as revoked.
+ */
+export function revokedAccess(
+  { source, destination, resources }: Pick<AccessComparison, 'source' | 'destination' | 'resources'>,
+  { sides, wasCommon }: Omit<DirectionFacts, 'before'>,
+): Finding[] {
+  if (source.rules.kind !== 'acls' || destination.rules.kind !== 'acls') return []
+  const [there, here] = [new EffectiveAccess(source.rules), new EffectiveAccess(destination.rules)]
+  const atSource = new Set(source.rules.acls.map(aclText))
+  const own = lockstepPrincipals(destination.rules.acls)
+  const { isFormerPrimary } = sides
+
+  const isRevoked = (acl: AclBinding): boolean => {
+    const type = TYPES.find(name => name === aclResourceTypes[acl.resourceType])
+    const side = sideOfAcl(sides, acl)
+    if (!type || !(side === 'remote' || (side === 'both' && sides.peer))) return false
+    const alone = new EffectiveAccess({ kind: 'acls', acls: [acl], allowsIfNoAcl: false })
+    const givesMore = (name: string): boolean => {
+      const access = there.to(type, name)
+      const before = access.kind === 'unknown' && wasCommon(acl) ? 0 : allowed(access, acl)
+      return (allowed(alone.to(type, name), acl) & allowed(here.to(type, name), acl) & ~before) !== 0
+    }
+    if (wasCommon(acl)) return givesMore(acl.resourceName)
+    return resources.some(({ type: its, name }) => its === type && coversName(acl, name) && givesMore(name))
+  }
+
+  const revoked = destination.rules.acls
+    .filter(acl => !isDeny(acl) && !isPlaceholder(acl) && !own.has(acl.principal) && !atSource.has(aclText(acl)))
+    .filter(acl => (isFormerPrimary || wasCommon(acl)) && isRevoked(acl))
+  if (revoked.length === 0) return []
+  const message =
+    `A failover would give back permissions that the source does not grant: ${listed(revoked.map(formatAcl), 3)}. ` +
+    'Delete these ACLs at the destination, or create them at the source.'
+  const commands = revoked.slice(0, COMMANDS_MAX).map(acl => aclCommand({ change: 'DELETE', acl: aclWords(acl) }))
+  return [{ ...finding('WARNING', 'ACLs', message), code: 'ACCESS_REVOKED', commands }]
+}

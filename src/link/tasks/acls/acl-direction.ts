@@ -1,0 +1,53 @@
+/** Applies the rule of the primary side to ACLs: which differences between the clusters ACL sync may remove. */
+import { aclPatternTypes, aclResourceTypes, coversName } from '../../ports/acl-names.ts'
+import type { AclBinding } from '../../ports/index.ts'
+import { type LinkedTopic, type PrimarySides, type Side, sideOf } from '../../remote/status/primary-sides.ts'
+import { isDeny } from './withheld-acls.ts'
+import type { AclDirection, WithheldChange } from './withheld-changes.ts'
+
+function topicsOf(sides: PrimarySides, acl: AclBinding): readonly LinkedTopic[] {
+  if (aclResourceTypes[acl.resourceType] !== 'TOPIC') return []
+  if (aclPatternTypes[acl.patternType] === 'PREFIXED' || acl.resourceName === '*')
+    return sides.topics.filter(({ name }) => coversName(acl, name))
+  const topic = sides.topic(acl.resourceName)
+  return topic ? [topic] : []
+}
+
+export function sideOfAcl(sides: PrimarySides, acl: AclBinding): Side {
+  const topics = topicsOf(sides, acl)
+  return topics.length > 0 ? sideOf(topics) : sides.ofLink
+}
+
+export interface DirectionFacts {
+  /** From before the source's ACLs were read. A cluster that was still the standby then may have outdated ones. */
+  readonly before: PrimarySides
+  readonly sides: PrimarySides
+  /** True if both clusters have had the entry. */
+  readonly wasCommon: (acl: AclBinding) => boolean
+}
+
+/** True if the peer has been the entry's primary throughout the round. */
+export const isPeers = ({ before, sides }: DirectionFacts, acl: AclBinding): boolean =>
+  sides.peer !== undefined && sideOfAcl(before, acl) === 'remote' && sideOfAcl(sides, acl) === 'remote'
+
+/**
+ * The peer of a bidirectional link copies this cluster's ACLs, so an entry that only the peer has may be the copy of a
+ * revoked one. The source of a one-way link has no such copies, and its new entries still arrive after a stop.
+ */
+export function aclDirection({ before, sides, wasCommon }: DirectionFacts): AclDirection {
+  return (change, acl) => {
+    const side = sideOfAcl(sides, acl)
+    const withheld = (reason: string): WithheldChange => {
+      const topic = [...topicsOf(sides, acl), ...sides.topics].find(({ primary }) => primary === 'local')?.name ?? ''
+      return { change, acl, topic, reason }
+    }
+    if (sides.peer && (side === 'local' || sideOfAcl(before, acl) === 'local'))
+      return { change, acl, topic: '', reason: 'This cluster is its primary.', isOfStandby: true }
+    const isRemote = side === 'remote' && sideOfAcl(before, acl) !== 'both'
+    if (change === 'DELETE' || isRemote || (side === 'none' && !sides.peer)) return undefined
+    if (wasCommon(acl)) return withheld('It was deleted on this cluster, and the source is not its only primary.')
+    if (sides.peer && !isDeny(acl) && topicsOf(sides, acl).length > 0)
+      return withheld('Each cluster is the primary of some of its topics. Create or delete it on both clusters.')
+    return undefined
+  }
+}

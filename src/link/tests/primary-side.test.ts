@@ -1,0 +1,261 @@
+/** Changes flow only from the primary side, whichever cluster that is. The east is the first primary. */
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
+import { batchAt, linkRequest } from '../fakes/engine-fixture.ts'
+import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
+import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
+import { responded, runAction } from '../fakes/reversed-peers.ts'
+
+const GRANTS = [
+  'ALLOW ann READ TOPIC shop.a',
+  'ALLOW ann READ GROUP billing',
+  'ALLOW bob ALL TOPIC shop.b',
+  'ALLOW cy READ TOPIC shop.*',
+] as const
+const REVERSE = 'reverse-and-start-mirror'
+const ALL = { selection: { pattern: '.*' } }
+
+class Pair extends PeerFixture {
+  sync = () => this.pass(12_000, 2000)
+  /** At the east and at the west. */
+  has = (acl: string) => [this.east, this.west].map(side => hasAcl(side, acl))
+  states = (topic: string) => [this.east, this.west].map(side => side.status(topic))
+
+  async act(...[side, action, options = ALL]: Parameters<typeof runAction>) {
+    const rows = runAction(side, action, options)
+    await responded(this, rows)
+    deepEqual(new Set((await rows).map(({ errorMessage }) => errorMessage)), new Set([null]))
+    await this.pass(20_000, 1000)
+  }
+
+  async warnings(side: PeerCluster, code: string) {
+    const row = await responded(this, runAction(side, 'failover', { ...ALL, validateOnly: true }))
+    return (row?.warnings ?? []).flatMap(warning => (warning.code === code ? warning.message : [])).join()
+  }
+}
+
+async function linked(t: TestContext, { eastHalf = PRIMARY_HALF, westHalf = STANDBY_HALF, isOneWay = false } = {}) {
+  const pair = new Pair()
+  t.after(() => pair.stop())
+  const { east, west } = pair
+  for (const side of [east, west]) {
+    side.showsAcls = true
+    side.cluster.deniesWithoutAcl = true
+    await side.start()
+  }
+  for (const topic of ['shop.a', 'shop.b']) {
+    east.cluster.addTopic(topic, 2)
+    east.write(topic, batchAt(0, 1000), 1)
+  }
+  createAcls(east, ...GRANTS)
+  commit(east, 100)
+  await pair.settle()
+  if (isOneWay) await west.engine.createLink(linkRequest('twin', westHalf), { validateOnly: false, validateLink: true })
+  else await west.link('twin', westHalf)
+  await pair.pass(200)
+  if (!isOneWay) await east.link('twin', eastHalf)
+  await pair.sync()
+  return pair
+}
+
+async function switched(t: TestContext, times: number) {
+  const pair = await linked(t)
+  let [primary, standby] = [pair.east, pair.west]
+  for (let time = 0; time < times; time++) {
+    await pair.act(standby, REVERSE)
+    ;[primary, standby] = [standby, primary]
+  }
+  return { pair, primary, standby }
+}
+
+const commit = ({ cluster }: PeerCluster, offset: number) =>
+  cluster.commit('billing', [{ topic: 'shop.a', partition: 1, offset, metadata: '', leaderEpoch: 1 }])
+const offsetAt = ({ cluster }: PeerCluster) => cluster.groups.get('billing')?.offsets.get('shop.a/1')?.offset
+const withheld = ({ engine }: PeerCluster) =>
+  engine.listWithheldAclChanges('twin')?.map(({ change, acl }) => `${change} ${acl.principal}`)
+
+for (const times of [0, 1, 2]) {
+  test(`after ${times} switches, ACLs follow the primary, and a revocation outlasts the next switch`, async t => {
+    const { pair, primary, standby } = await switched(t, times)
+    const [granted, stray] = ['ALLOW dee READ TOPIC shop.later', 'ALLOW eve READ TOPIC shop.a']
+    createAcls(primary, granted)
+    createAcls(standby, stray)
+    deleteAcls(primary, ...GRANTS)
+    await pair.sync()
+    deepEqual([pair.has(granted), hasAcl(primary, stray), withheld(primary)], [[true, true], false, []])
+    deleteAcls(standby, granted)
+    await pair.sync()
+    deepEqual(pair.has(granted), [true, true])
+    deleteAcls(primary, granted)
+    await pair.act(standby, REVERSE)
+    for (const acl of [...GRANTS, granted]) deepEqual(pair.has(acl), [false, false], acl)
+  })
+
+  test(`after ${times} switches, only the primary's new topics get a mirror`, async t => {
+    const { pair, primary, standby } = await switched(t, times)
+    for (const name of ['shop.new', 'other']) primary.cluster.addTopic(name, 1)
+    standby.cluster.addTopic('shop.stray', 1)
+    await pair.sync()
+    deepEqual(
+      [standby.status('shop.new'), standby.status('other'), primary.status('shop.stray')],
+      ['ACTIVE', undefined, undefined],
+    )
+    primary.cluster.addTopic('shop.last', 1)
+    primary.write('shop.last', batchAt(0, 100))
+    await pair.act(standby, REVERSE)
+    deepEqual([standby.end('shop.last'), standby.isWritable('shop.last')], [100, true])
+  })
+
+  test(`after ${times} switches, a consumer at the standby cannot make its group skip records`, async t => {
+    const { pair, primary, standby } = await switched(t, times)
+    primary.write('shop.a', batchAt(1000, 1000), 1)
+    await pair.sync()
+    commit(standby, 1800)
+    await pair.sync()
+    const refusal = await responded(pair, runAction(standby, REVERSE, { ...ALL, together: true }))
+    match(refusal?.errorMessage ?? '', /"billing" would skip from 100 to 1800 in shop.a-1/)
+    equal(offsetAt(standby), 1800, 'the group may have moved')
+    commit(primary, 150)
+    await pair.sync()
+    await pair.act(standby, REVERSE)
+    deepEqual([offsetAt(primary), offsetAt(standby)], [150, 150])
+  })
+}
+
+test('the last commit of a consumer that is stopped after a reverse needs no adoption', async t => {
+  const { pair, primary, standby } = await switched(t, 1)
+  for (const atPrimary of [100, 300]) {
+    commit(standby, 120)
+    commit(primary, atPrimary)
+    await pair.sync()
+    equal(offsetAt(standby), atPrimary)
+  }
+  await pair.act(standby, REVERSE)
+})
+
+test('a restored cluster takes over what has changed while it was down', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const configs = (value: string) => ({ 'consumer.session.timeout.ms': value })
+  east.cluster.groupConfigs.overrides.set('billing', configs('50000'))
+  await pair.sync()
+  east.process.kill()
+  await pair.act(west, 'failover')
+  deleteAcls(west, ...GRANTS)
+  west.cluster.addTopic('shop.new', 1)
+  west.cluster.deleteTopic('shop.b')
+  west.cluster.groupConfigs.overrides.set('billing', configs('55000'))
+  await east.start()
+  west.engine.runTask('twin', 'AutoCreateMirror')
+  await pair.sync()
+  for (const acl of GRANTS) deepEqual(pair.has(acl), [true, false], acl)
+  await pair.act(east, 'truncate-and-restore', { selection: { names: ['shop.a'] } })
+  deepEqual(
+    GRANTS.filter(acl => pair.has(acl).includes(true)),
+    [GRANTS[2]],
+    'the east has the only shop.b',
+  )
+  deepEqual([pair.states('shop.new'), west.cluster.topicNamed('shop.b')], [['ACTIVE', undefined], undefined])
+  deepEqual(east.cluster.groupConfigs.overrides.get('billing'), configs('55000'))
+})
+
+test("the standby keeps its nodes' grants, and the ACLs that the primary has never had", async t => {
+  const { pair, primary, standby } = await switched(t, 1)
+  const [ofNodes, ofStandby] = ['ALLOW node READ TOPIC shop.*', 'ALLOW eve READ TOPIC other']
+  createAcls(standby, ofNodes, ofStandby, 'ALLOW node READ TOPIC __lockstep*')
+  createAcls(primary, ofNodes)
+  await pair.sync()
+  deleteAcls(primary, ofNodes)
+  await pair.sync()
+  deepEqual(
+    [hasAcl(standby, ofNodes), hasAcl(standby, ofStandby), await pair.warnings(standby, 'ACCESS_REVOKED')],
+    [true, true, ''],
+  )
+})
+
+for (const [why, eastHalf] of [
+  ['the cluster refuses that', PRIMARY_HALF],
+  ['its half syncs no ACLs', {}],
+] as const)
+  test(`a revoked ACL is reported if the standby cannot delete it because ${why}`, async t => {
+    const pair = await linked(t, { eastHalf })
+    await pair.act(pair.west, REVERSE)
+    equal(await pair.warnings(pair.east, 'ACCESS_REVOKED'), '')
+    pair.east.cluster.refusedAcls.add('User:ann')
+    deleteAcls(pair.west, GRANTS[0])
+    await pair.sync()
+    deepEqual(pair.has(GRANTS[0]), [true, false])
+    match(await pair.warnings(pair.east, 'ACCESS_REVOKED'), /: ALLOW READ for User:ann from \* on TOPIC 'shop.a'\./)
+  })
+
+test('a one-way link reports a revoked ACL that it has not created, and undoes no revocation after a failover', async t => {
+  const pair = await linked(t, { isOneWay: true })
+  const { east, west } = pair
+  const [early, late, granted] = [
+    'ALLOW dee READ TOPIC shop.a',
+    'ALLOW dee WRITE TOPIC shop.a',
+    'ALLOW eve READ TOPIC shop.a',
+  ]
+  for (const side of [east, west]) createAcls(side, early, late)
+  await pair.sync()
+  deleteAcls(east, early)
+  await pair.sync()
+  match(await pair.warnings(west, 'ACCESS_REVOKED'), /ALLOW READ for User:dee/)
+  await pair.act(west, 'failover')
+  deleteAcls(west, ...GRANTS, late)
+  createAcls(east, granted)
+  await pair.sync()
+  await west.start()
+  await pair.sync()
+  deepEqual(
+    [...GRANTS, early, late, granted].filter(acl => hasAcl(west, acl)),
+    [early, granted],
+  )
+})
+
+test('what has no single primary after a partial reverse is reported, and widens no access', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  await pair.act(west, REVERSE, { selection: { names: ['shop.a'] } })
+  const [wide, ofA, ofB] = ['ALLOW dee READ TOPIC shop.*', 'ALLOW eve READ TOPIC shop.a', 'ALLOW eve READ TOPIC shop.b']
+  createAcls(west, wide, ofA)
+  createAcls(east, ofB)
+  deleteAcls(west, GRANTS[1], GRANTS[3])
+  west.cluster.addTopic('shop.new', 1)
+  await pair.sync()
+  deepEqual(
+    [wide, ofA, ofB, GRANTS[1], GRANTS[3]].map(acl => pair.has(acl).join()),
+    ['false,true', 'true,true', 'true,true', 'true,false', 'true,false'],
+  )
+  deepEqual([withheld(east), withheld(west)], [['CREATE User:dee'], ['CREATE User:ann', 'CREATE User:cy']])
+  match(await pair.warnings(east, 'ACCESS_REVOKED'), /User:ann.*User:cy/)
+  const listed = await east.engine.topics.list('twin')
+  equal(listed.find(({ sourceTopicName }) => sourceTopicName === 'shop.new')?.reason, 'NO_PRIMARY_SIDE')
+})
+
+for (const prefix of ['shop.', 'web.'])
+  test(`halves that select shop. and ${prefix} mirror the new topics of both clusters`, async t => {
+    const pair = await linked(t, { eastHalf: { ...PRIMARY_HALF, ...selecting(prefix) } })
+    const { east, west } = pair
+    west.cluster.addTopic(`${prefix}west`, 1)
+    east.engine.runTask('twin', 'AutoCreateMirror')
+    await pair.sync()
+    east.cluster.addTopic('shop.east', 1)
+    const grants = [`ALLOW dee READ TOPIC ${prefix}west`, 'ALLOW dee READ GROUP reports']
+    createAcls(west, ...grants)
+    await pair.sync()
+    deepEqual([east.status(`${prefix}west`), west.status('shop.east')], ['ACTIVE', 'ACTIVE'])
+    deepEqual(grants.flatMap(pair.has), [true, true, true, true])
+    deleteAcls(west, ...grants)
+    await pair.sync()
+    deepEqual(grants.flatMap(pair.has), [false, false, false, false])
+  })
+
+test('a half that turns auto-creation off does not apply the selection of its peer', async t => {
+  const pair = await linked(t, { eastHalf: { ...PRIMARY_HALF, 'auto.create.mirror.topics.enable': 'false' } })
+  await pair.act(pair.west, REVERSE)
+  pair.west.cluster.addTopic('shop.new', 1)
+  await pair.sync()
+  deepEqual(pair.states('shop.new'), [undefined, undefined])
+})
