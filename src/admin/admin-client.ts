@@ -65,6 +65,8 @@ export interface CreateMirrorOptions {
 export interface AlterMirrorsOptions extends ChangeOptions {
   /** Returns the truncation offset of each partition. */
   readonly includePartitions?: boolean | undefined
+  /** With `recopy`, only fences a diverged topic. Its row has the final ranges, and a request with `exported` replaces it. */
+  readonly awaitExport?: boolean | undefined
   /** With `recopy`, the ranges of its dry run that the caller has read with `readBatches` and saved durably. */
   readonly exported?: readonly ExportedRange[] | undefined
   /**
@@ -211,7 +213,12 @@ export class AdminClient {
         include_partition_level_truncation_data: options?.includePartitions,
         validate_only: options?.validateOnly,
       },
-      body: { ...selectionBody(topics), ...Object.fromEntries(fields), exported: options?.exported },
+      body: {
+        ...selectionBody(topics),
+        ...Object.fromEntries(fields),
+        exported: options?.exported,
+        await_export: options?.awaitExport,
+      },
     })
     return data
   }

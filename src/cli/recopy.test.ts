@@ -32,6 +32,7 @@ async function failedOver(t: TestContext, common = [batchAt(0, 3)], stranded = [
   const fixture = new PeerFixture()
   const { east, west } = fixture
   east.cluster.canTruncate = false
+  east.cluster.defaultConfigs.set('retention.ms', '-1')
   await fixture.start()
   east.cluster.addTopic('orders', 1)
   for (const batch of common) east.write('orders', batch)
@@ -112,7 +113,10 @@ test('a recopy shows its cost, asks, exports the stranded batches, and then repl
   const { origin } = await openExport(path)
   deepEqual([origin.topic, origin.topicId, origin.fromOffset, origin.toOffset], ['orders', topic.topicId, 3, 7])
   for (const command of ['read', 'produce'])
-    deepEqual(globSync(new RegExp(`lockstep tail ${command} (\\S+)`).exec(out)?.[1] ?? ''), [path])
+    deepEqual(
+      globSync(new RegExp(`lockstep tail ${command} (\\S+)`).exec(out)?.[1]?.replace('TOPIC', 'orders') ?? ''),
+      [path],
+    )
   await fixture.pass(5000)
   deepEqual(
     [fixture.east.status('orders'), fixture.east.contents('orders')],
@@ -183,17 +187,18 @@ test('a read needs the permissions of a restore and of a consumer, the id of the
   equal((await read()).next_offset, 7)
 })
 
-test('an export that fails, is damaged, is interrupted or is overtaken leaves the topic', async t => {
-  const { fixture, directory, run, recopy, files, isKept } = await failedOver(t)
+test('an export that fails, is damaged or is interrupted leaves the topic, and no producer overtakes one', async t => {
+  const { fixture, directory, topic, run, recopy, files, isKept } = await failedOver(t)
   const { engine } = fixture.east
   const expectFailure = async (running: ReturnType<typeof run>, message: RegExp, expectedCode = 1) => {
     const { code, err } = await running
     match(err, message)
-    deepEqual([code, files(), isKept()], [expectedCode, [], true])
+    deepEqual([code, files(), fixture.east.cluster.topicNamed('orders')], [expectedCode, [], topic])
   }
   const file = join(directory, 'a file')
   await writeFile(file, '')
   await expectFailure(run(['--recopy', '--export-dir', file]), /has failed, and no topic was changed: E/)
+  ok(isKept())
 
   const handle = await open(file)
   await handle.close()
@@ -207,7 +212,7 @@ test('an export that fails, is damaged, is interrupted or is overtaken leaves th
   }
   await withDisk(() => {
     throw new Error('ENOSPC: no space left on device')
-  }, /no topic was changed: ENOSPC/)
+  }, /no topic was deleted: ENOSPC/)
   await withDisk(() => Buffer.alloc(0), /ends at offset 3, but the range ends at 7/)
   await withDisk(bytes => Buffer.from(bytes).fill(1, 70, 71), /CRC/)
   await withDisk(bytes => Buffer.from(bytes).fill(1, 12, 13), /differs from what was written/)
@@ -221,43 +226,53 @@ test('an export that fails, is damaged, is interrupted or is overtaken leaves th
   during(() => stop.abort())
   await expectFailure(
     recopy([], { interruptible: work => work(stop.signal) }),
-    /interrupted\. No topic was changed/,
+    /interrupted\. No topic was deleted/,
     130,
   )
 
-  during(() => fixture.east.write('orders', batchAt(7, 1)))
-  const overtaken = await recopy()
-  match(overtaken.out, /offsets 3 to 7 of partition 0, and they are not exported/)
-  deepEqual([overtaken.code, files().length, isKept()], [1, 1, true])
+  during(() => equal(fixture.east.isWritable('orders'), false))
+  equal((await recopy()).code, 0)
 })
 
-for (const more of [[], ['--wait']])
-  test(`${['a recopy', ...more].join(' ')} that is interrupted before its intent says so, and can be repeated`, async t => {
-    const { fixture, recopy, isKept } = await failedOver(t)
-    const { east, west } = fixture
-    const { listMirrors } = east.engine
-    t.mock.method(east.engine, 'listMirrors', (...request: Parameters<typeof listMirrors>) => {
-      east.process.failNext('take over', undefined)
-      if (!isKept()) void fixture.pass(5000)
-      return listMirrors.apply(east.engine, request)
-    })
-    east.process.failNext('take over', new Error('the controller does not respond'))
-    const interrupted = await recopy(['--pattern', '.*', ...more])
-    equal(interrupted.code, 1)
-    match(interrupted.out + interrupted.err, /does not continue a recopy/)
-    match(interrupted.err, /Warning: The recopy of orders may not have been recorded.*repeat the command/s)
-    t.mock.restoreAll()
-    east.process.failNext('take over', undefined)
-    await fixture.pass(10_000)
-    ok(isKept())
-    const repeated = await recopy(['--pattern', '.*'])
-    deepEqual([repeated.code, /Warning/.test(repeated.err)], [0, false])
-    await fixture.pass(5000)
-    deepEqual([east.status('orders'), east.contents('orders')], ['ACTIVE', west.contents('orders')])
-    const needless = await recopy(['--pattern', '.*'])
-    deepEqual([needless.code, needless.err], [1, 'Error: 1 of 1 topic was refused\n'])
-    match(needless.out, /is ACTIVE, so restore is not allowed/)
+test('a recopy waits for a fence that fails at first, and a needless one is refused', async t => {
+  const { fixture, recopy } = await failedOver(t)
+  const { east, west } = fixture
+  east.process.failNext('take over', new Error('the controller does not respond'))
+  const err = (text: string) => text.includes('does not respond') && east.process.failNext('take over', undefined)
+  equal((await recopy(['--pattern', '.*'], { err })).code, 0)
+  await fixture.pass(5000)
+  deepEqual([east.status('orders'), east.contents('orders')], ['ACTIVE', west.contents('orders')])
+  const needless = await recopy(['--pattern', '.*'])
+  deepEqual([needless.code, needless.err], [1, 'Error: 1 of 1 topic was refused\n'])
+  match(needless.out, /is ACTIVE, so restore is not allowed/)
+})
+
+test('with --wait, the next topic is deleted only when the last one is copied', async t => {
+  const { fixture, recopy } = await failedOver(t)
+  const { east, west } = fixture
+  const topics = ['orders', 'payments']
+  east.cluster.addTopic('payments', 1)
+  east.write('payments', batchAt(0, 5))
+  await west.engine.createMirror('twin', mirrorRequest('payments'))
+  await fixture.pass(1000)
+  await runAction(west, 'failover', { selection: { names: ['payments'] } })
+  await fixture.pass(500)
+  east.write('payments', batchAt(5, 1))
+  const { mock } = t.mock.method(west.asSource, 'deliver', async () => {})
+  const stalled = await recopy(['--pattern', '.*', '--wait=1s'])
+  match(stalled.err, /has not replaced orders.*copy of payments has made no\sprogress/s)
+  deepEqual([stalled.code, ...topics.map(topic => east.end(topic))], [1, 7, 0])
+
+  mock.restore()
+  const { listMirrors } = east.engine
+  t.mock.method(east.engine, 'listMirrors', (...request: Parameters<typeof listMirrors>) => {
+    void fixture.pass(1000)
+    return listMirrors.apply(east.engine, request)
   })
+  const { code, err } = await recopy(['--wait'])
+  match(err, /orders: \[#{20}] 100% copied/)
+  deepEqual([code, east.contents('orders')], [0, west.contents('orders')])
+})
 
 test('a recopy whose request fails says that it may have to be repeated', async t => {
   const { fixture, recopy } = await failedOver(t)
@@ -267,5 +282,5 @@ test('a recopy whose request fails says that it may have to be repeated', async 
     if (request.validateOnly) return await alterMirrors(link, action, request)
     throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is stopping' })
   }
-  match((await recopy()).err, /Warning: The recopy of orders may not have been recorded.*\nError: .*is stopping/s)
+  match((await recopy()).err, /Warning: The command has not replaced orders.*repeat.*\nError: .*is stopping/s)
 })

@@ -58,6 +58,7 @@ export const warningCodes = {
   UNREPLICATED_UNKNOWN: 'The recovery point does not cover output that the source had not replicated.',
   // Access
   LOCKOUT: 'A resource that needs, or may need, no ACL at the source is closed at the destination.',
+  DENY_REPLACED: 'A restore replaces the DENY that has kept producers away from the old primary.',
   ACCESS_LOST: 'A principal has a permission at the source that it lacks at the destination.',
   ACCESS_GAINED: 'A principal has a permission at the destination that it lacks at the source.',
   ACCESS_REVOKED: 'The destination still has an ACL that was deleted at the source.',

@@ -219,6 +219,7 @@ export abstract class ClusterDestination implements ImageSubscriber {
         let topic: NewTopic = { ...request, replicationFactor, assignments: new Map() }
         const assignments = await this.placeTopic(topic)
         if (assignments.size > 0) topic = { ...topic, assignments, partitions: -1, replicationFactor: -1 }
+        await options.vacate?.()
         return options.validateOnly ? asValidation(await this.validateTopic(topic)) : await this.#createTopic(topic)
       }
       const { errorCode, errorMessage, name, topicId } = await outlastThrottle(attempt, options.onThrottled)

@@ -156,7 +156,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     cache,
     fence,
     appender,
-    missingAccess: topic => missingAccess(parts, topic),
+    missingAccess: (topic, replacesDeny) => missingAccess(parts, topic, replacesDeny),
     clock,
   })
 
@@ -341,12 +341,16 @@ function releaseBlocker({ fence }: Parts, topic: string): string | undefined {
 }
 
 /** Why the nodes could not write a mirror of this name, each with its remedy. */
-async function missingAccess({ fence: { acls }, missingOn }: Parts, topic: string): Promise<string[]> {
-  const denial = acls.denialOf(topic, { isPlanned: true })
+async function missingAccess(
+  { fence: { acls }, missingOn }: Parts,
+  topic: string,
+  replacesDeny = false,
+): Promise<string[]> {
+  const denial = acls.denialOf(topic, { isPlanned: true, replacesDeny })
   // A DENY does not stop a super user.
   if (denial !== undefined && (await missingOn(topic, ['WRITE'])).length > 0) return [denial]
   if (acls.grantsItself) return []
-  const isBlocked = acls.replacesWriteBlock(topic)
+  const isBlocked = replacesDeny || acls.replacesWriteBlock(topic)
   return await missingOn(
     topic,
     MIRROR_OPERATIONS.filter(operation => operation !== 'WRITE' || !isBlocked),

@@ -34,7 +34,7 @@ export interface ClientTakeoverOptions {
   readonly fence: ClientFence
   readonly appender: Pick<ClientAppender, 'adopt' | 'settledLog'>
   /** Why the nodes could not write a mirror of this name, each with its remedy. */
-  readonly missingAccess: (topic: string) => Promise<readonly string[]>
+  readonly missingAccess: (topic: string, replacesDeny: boolean) => Promise<readonly string[]>
   readonly clock: Clock
 }
 
@@ -92,11 +92,14 @@ export class ClientTakeover implements Takeover, Adoption, LeadershipTransfer {
     return blocker
   }
 
-  async refusal(topicId: Uuid): Promise<string | undefined> {
+  async refusal(topicId: Uuid, { replacesDeny } = { replacesDeny: false }): Promise<string | undefined> {
     const { cache, fence, missingAccess } = this.#options
     const topic = cache.requireTopic(topicId)
     const [blocker] = await Promise.all([this.#clusterChecks.call(undefined), cache.topics.refresh(topic.name)])
-    const [[missing], refusedConfig] = await Promise.all([missingAccess(topic.name), fence.configs.refusal(topic)])
+    const [[missing], refusedConfig] = await Promise.all([
+      missingAccess(topic.name, replacesDeny),
+      fence.configs.refusal(topic),
+    ])
     return blocker ?? missing ?? refusedConfig
   }
 

@@ -46,7 +46,11 @@ export class TopicAdmin {
   }
 
   async create(request: TopicRequest, options: CreateTopicOptions): Promise<CreateTopicResult> {
-    const { validateOnly, onThrottled = briefWait(this.#client.options.clock, this.#client.pool.signal) } = options
+    const {
+      validateOnly,
+      vacate,
+      onThrottled = briefWait(this.#client.options.clock, this.#client.pool.signal),
+    } = options
     const { name, partitions } = request
     const { acls } = this.#fence
     const predecessor = this.#cache.topics.byName(name)
@@ -54,14 +58,15 @@ export class TopicAdmin {
     // Only an earlier attempt fences a name. It may have created the topic, or its request may still arrive.
     const isRepeated = !validateOnly && acls.isFenced(name)
     // The cache may lack a new topic of this name, whose producers the fence would interrupt.
-    const fenced = await this.#validated(request, validateOnly)
+    const fenced = await this.#validated(request, options)
     if ('failure' in fenced) return isRepeated ? await this.#ofRepeatedAttempt(name, fenced) : fenced.failure
     if (validateOnly) return { ok: true, topic: { name, topicId: ZERO_UUID, partitions } }
-    if (predecessor) this.#cache.topics.remove(predecessor)
+    if (predecessor && !vacate) this.#cache.topics.remove(predecessor)
     try {
       // The ACLs come first, so that clients can never write to the topic.
       await acls.guard(name)
       await acls.replaceWriteBlock(name)
+      await vacate?.()
     } catch (error) {
       const message = messageOf(error)
       const mayExist = term !== this.#term() || (isRepeated && !(error instanceof AclsRefused))
@@ -93,14 +98,20 @@ export class TopicAdmin {
   }
 
   /** The request with the fence's configs, as far as the cluster accepts them. A dry run checks its size too. */
-  async #validated(request: TopicRequest, isDryRun: boolean): Promise<TopicRequest | FailedValidation> {
+  async #validated(
+    request: TopicRequest,
+    { validateOnly: isDryRun, vacate }: CreateTopicOptions,
+  ): Promise<TopicRequest | FailedValidation> {
     const validate = smallValidations(request.partitions)
     let last: ApiError | undefined
     try {
       const found = await this.#fence.configs.configsOf(request.configs, async configs => {
         last = undefined
         last = await validate(partitions => this.#validate({ ...request, partitions, configs }))
-        return last
+        // The controller checks nothing else while the name is taken, so the creation itself has to show a refusal.
+        return vacate && last.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
+          ? { ...last, errorCode: ErrorCode.NONE }
+          : last
       })
       if ('refusal' in found) return { failure: failureOf(found.refusal), hasResponse: true }
       const fenced = { ...request, configs: found.configs }

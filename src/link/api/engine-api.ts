@@ -465,6 +465,7 @@ export interface LinkEngine {
     request: MirrorActionOptions & {
       selection: MirrorSelection
       validateOnly: boolean
+      awaitExport?: boolean | undefined
       exported?: readonly ExportedRange[] | undefined
     },
   ): Promise<AlterMirrorRow[]>

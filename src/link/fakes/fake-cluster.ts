@@ -348,7 +348,7 @@ export class FakeCluster {
   async #createTopic(
     process: CrashingProcess,
     request: Parameters<DestinationAdmin['createTopic']>[0],
-    { validateOnly, onThrottled }: CreateTopicOptions,
+    { validateOnly, onThrottled, vacate }: CreateTopicOptions,
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
     this.requestedFactors.set(name, request.replicationFactor)
@@ -357,6 +357,7 @@ export class FakeCluster {
     if (beforeCreation) await beforeCreation()
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
+    await vacate?.()
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }

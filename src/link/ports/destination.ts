@@ -52,6 +52,11 @@ export interface CreateTopicOptions {
    * retriable error, the outcome is `unknown`, and the fence stays. A validation never waits.
    */
   readonly onThrottled?: (throttle: Throttle) => Promise<boolean>
+  /**
+   * Deletes the topic that has the name. It runs right before CreateTopics, because a running client can have a broker
+   * create that topic again within milliseconds.
+   */
+  readonly vacate?: (() => Promise<void>) | undefined
 }
 
 export type CreateTopicResult =

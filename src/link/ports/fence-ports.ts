@@ -113,7 +113,7 @@ export interface AdoptedLogs {
 /** The steps with which a client of the cluster continues a log that others have written. */
 export interface Adoption {
   /** Reads the topic again, and resolves to why it cannot become a mirror, with the remedy. Changes nothing. */
-  refusal(topicId: Uuid): Promise<string | undefined>
+  refusal(topicId: Uuid, plan?: { readonly replacesDeny: boolean }): Promise<string | undefined>
   /** The producers whose transactions can still append a marker. Rejects unless the logs are fully replicated. */
   pendingTransactions(topicId: Uuid): Promise<ReadonlySet<bigint>>
   /** Lets the appender continue at these offsets. From then on, the fence also replaces a cutover's write block. */

@@ -6,6 +6,7 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import { textsOf } from '../../core/warnings.ts'
 import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { createAcls, hasAcl } from '../fakes/acl-notation.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
@@ -19,6 +20,7 @@ async function failedOver(t?: TestContext, stranded = 4): Promise<PeerFixture> {
   t?.after(() => fixture.stop())
   const { east, west } = fixture
   east.cluster.canTruncate = false
+  east.cluster.defaultConfigs.set('retention.ms', '-1')
   await fixture.start()
   east.cluster.defaultConfigs.set('min.insync.replicas', '1')
   east.cluster.addTopic('orders', 2)
@@ -124,12 +126,12 @@ test('history that the new primary lacks must be exported too', async t => {
   )
 })
 
-test('a recopy names the offsets of the groups that the link does not sync', async t => {
+test('a recopy names the offsets of the groups that the link does not sync, as far as the logs agree', async t => {
   const fixture = await failedOver(t)
   fixture.east.cluster.commit('audit', [{ topic: 'orders', partition: 0, offset: 2, metadata: '' }])
   fixture.east.cluster.commit(
     'billing',
-    [3, 5].map((offset, partition) => ({ topic: 'orders', partition, offset, metadata: '' })),
+    [6, 5].map((offset, partition) => ({ topic: 'orders', partition, offset, metadata: '' })),
   )
   const row = await restore(fixture, { recopy: true, validateOnly: true })
   match(
@@ -196,6 +198,75 @@ test('a failover is refused once the replacement is recorded, and a later write 
   await fixture.pass(30_000, 3000)
   deepEqual([idOf(fixture), east.end('orders', 1), east.isWritable('orders')], [topicId, 8, true])
 })
+
+test('a topic stays read-only for its export, until it is replaced or failed over', async t => {
+  const fixture = await failedOver(t)
+  const { east, west } = fixture
+  const topicId = idOf(fixture)
+  for (const isCancelled of [true, false]) {
+    east.write('orders', batchAt(east.end('orders') ?? 0, 1))
+    const exported = exportOf(await restore(fixture, { recopy: true, awaitExport: true }))
+    await fixture.pass(60_000, 10_000)
+    deepEqual([east.isWritable('orders'), idOf(fixture)], [false, topicId])
+    await (isCancelled ? responded(fixture, runAction(east, 'failover')) : restore(fixture, { recopy: true, exported }))
+  }
+  await fixture.pass(2000)
+  deepEqual(east.contents('orders'), west.contents('orders'))
+})
+
+for (const records of [0, 2])
+  test(`a topic that a client creates again with ${records} records is replaced, and loses none`, async t => {
+    const fixture = await failedOver(t)
+    const { east, west } = fixture
+    const recopy = async () => {
+      const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+      await restore(fixture, { recopy: true, exported })
+      await fixture.pass(10_000, 1000)
+      return exported.map(({ partition, fromOffset, toOffset }) => [partition, fromOffset, toOffset])
+    }
+    east.cluster.beforeCreation = async () => {
+      const { logs } = east.cluster.addTopic('orders', 3)
+      if (records > 0) logs[2]?.append(batchAt(0, records))
+    }
+    await recopy()
+    if (records > 0) deepEqual(await recopy(), [[2, 0, records]])
+    deepEqual(
+      [east.status('orders'), east.contents('orders', 1), east.end('orders', 2)],
+      ['ACTIVE', west.contents('orders', 1), undefined],
+    )
+  })
+
+test("history that the topic's retention has expired needs no export, but stranded records do", async t => {
+  const fixture = await failedOver(t)
+  for (const log of fixture.west.cluster.topicNamed('orders')?.logs ?? []) log.logStartOffset = 2
+  const kindsWith = async (policy: string, retentionMs: number) => {
+    const configs = new Map([
+      ['cleanup.policy', policy],
+      ['retention.ms', String(retentionMs)],
+    ])
+    fixture.east.cluster.alterConfigs(idOf(fixture) ?? ZERO_UUID, configs)
+    return (await restore(fixture, { recopy: true, validateOnly: true }))?.recopy?.ranges.map(({ kind }) => kind).join()
+  }
+  equal(await kindsWith('delete', 1000), 'stranded,stranded')
+  for (const [policy, retentionMs] of [
+    ['compact', 1000],
+    ['delete', -1],
+    ['delete', 2e12],
+  ] as const)
+    equal(await kindsWith(policy, retentionMs), 'history,stranded,history,stranded')
+})
+
+for (const isOnBoth of [false, true])
+  test(`a restore ${isOnBoth ? 'keeps a DENY WRITE of both clusters' : "replaces the old primary's DENY WRITE"}`, async t => {
+    const fixture = await failedOver(t, 0)
+    const { east, west } = fixture
+    const deny = 'DENY * WRITE TOPIC orders'
+    west.showsAcls = true
+    for (const side of isOnBoth ? [east, west] : [east]) createAcls(side, deny)
+    await restore(fixture)
+    await fixture.pass(2000)
+    deepEqual([east.status('orders'), hasAcl(east, deny)], ['ACTIVE', isOnBoth])
+  })
 
 test('sweep: a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
   const reached: string[] = []

@@ -75,11 +75,10 @@ function restoreStep({ plan, here }: Sides): Step {
   const { link } = plan.request
   const restore = `mirror truncate-and-restore --link ${link} --pattern '.*' --recopy --export-dir ${here.file('stranded')}`
   const parts = [
-    'Keep clients away from the source, and make sure that its nodes run. A topic that ends where the failover began resumes there. For every other topic, the command exports the stranded records, **deletes the topic at the source**, and copies it again. The dry run states the bytes and the time. Groups that the link does not sync lose their offsets in such a topic.',
+    'Make sure that the nodes of the source run. A topic that ends where the failover began resumes there. For every other topic, the command stops the producers, exports the stranded records, **deletes the topic at the source**, and copies it again. The dry run states the bytes and the time. Groups that the link does not sync lose their offsets in such a topic.',
     block(here.lockstep(`${restore} --dry-run`)),
     block(here.lockstep(`${restore} --wait`)),
-    'The source is now the standby. `lockstep tail read` prints the exported records, and `lockstep tail produce` writes them to the destination (docs/disaster-recovery.md).',
-    `For each topic that was created at the destination since the failover, run \`${here.lockstep(`mirror create TOPIC --link ${link}`)}\`.`,
+    'The source is now the standby, and mirrors new topics too. `lockstep tail read` prints the exported records, and `lockstep tail produce` writes them to the destination (docs/disaster-recovery.md).',
   ]
   return { title: 'Make the source the standby', parts }
 }

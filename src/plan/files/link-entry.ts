@@ -9,7 +9,7 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
   const configs = new Map([
     ['bootstrap.servers', source.access.bootstrapServers],
     ...security,
-    // Auto-creation at the source would fill the primary with the standby's own topics.
+    // The source applies the other half's selection while it is the standby. Its own would copy the standby's topics.
     ...[...request.selection].filter(([name]) => half !== 'source' || !name.startsWith('auto.create.')),
     ['consumer.offset.sync.ms', '5000'],
   ])

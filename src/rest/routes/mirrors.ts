@@ -198,6 +198,7 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
       const rows = await context.engine.alterMirrors(link, action, {
         ...options,
         ...(exported && { exported }),
+        ...(request.body.await_export && { awaitExport: true }),
         selection,
         validateOnly,
         together,

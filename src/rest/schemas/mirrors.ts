@@ -33,6 +33,7 @@ export const AlterMirrorsBody = Type.Object(
     mirror_topic_names: Type.Optional(nullable(Type.Array(Type.String()))),
     mirror_topic_name_pattern: Type.Optional(nullable(Type.String())),
     ...actionFields,
+    await_export: actionField('with recopy, keep a diverged topic read-only until a request names the exported ranges'),
     exported: Type.Optional(
       nullable(Type.Array(ExportedRange, { description: 'with recopy, the ranges that the caller has saved durably' })),
     ),

@@ -61,7 +61,7 @@ describe('client mode on both sides', { skip: skipWithout('java') }, () => {
       diagnosed(() => transactionWithoutRecords(pair)),
     )
     test(
-      "names an operator's DENY, and keeps it",
+      "keeps an operator's DENY only if the new primary has it too",
       diagnosed(() => operatorsDeny(pair)),
     )
     test(

@@ -12,7 +12,7 @@ testHistories(
   'peers',
   {
     kept: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 700_000_876],
-    exercises: ['divergences', 'restores', 'acknowledged', 'consumed'],
+    exercises: ['divergences', 'restores', 'acknowledged', 'consumed', 'switches', 'disasters', 'revocations'],
   },
 )
 

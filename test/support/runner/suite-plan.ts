@@ -165,6 +165,7 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
     LOCKSTEP_DESTINATION_SHAPE: '1+3',
   },
   'failover/promote+kafka-3': FROM_KAFKA_3,
+  'failback/primary-side+joined': { LOCKSTEP_EAST_MODE: 'joined' },
   'joined/forwarding+kafka-3': INTO_KAFKA_3,
   'joined/forwarding+tails': LARGE_BATCH_TAILS,
   'joined/joined-chaos+full-copy': FULL_COPY,

@@ -88,10 +88,11 @@ export async function operatorsDeny(pair: RegionPair): Promise<void> {
   await west.link.failOver([topic])
   // The first ACL on a topic ends the access that needs none.
   const acls = [...(east.shape.service?.allowsEveryone ? [onTopic('ALL', 'ALLOW')] : []), onTopic('WRITE', 'DENY')]
-  await east.grant(acls)
+  // A DENY that the new primary has too is no write block.
+  for (const region of [east, west]) await region.grant(acls)
   await assertRestoreRefused(east, topic, /DENY WRITE for User:\* from \* on TOPIC 'denied'\W+ stops the nodes too/)
   ok((await east.acls(`name=${topic},`)).some(acl => acl.includes('DENY')))
-  await east.admin.call('admin-security', { op: 'delete-acls', filters: acls.slice(-1) })
+  await west.admin.call('admin-security', { op: 'delete-acls', filters: acls.slice(-1) })
   await whenReady(east, `mirror truncate-and-restore ${topic}`, FORCED)
   await assertContinuesAt(pair, topic, RECORDS)
 }

@@ -1,6 +1,5 @@
 /** `lockstep mirror promote`, `failover` and the other mirror actions: confirm, run, print and optionally wait. */
 
-import type { AlterMirrorsOptions, TopicSelection } from '../../../admin/admin-client.ts'
 import {
   type MirrorAction,
   type MirrorActionOptions,
@@ -21,20 +20,10 @@ import { isRefused, printAlterRows, refusalText } from './alter-rows.ts'
 import { printFailover } from './failover-report.ts'
 import { showsSummary } from './failover-summary.ts'
 import { PROMPTS } from './prompts.ts'
-import {
-  checkRecopyOptions,
-  type ExportedFile,
-  exportRecopies,
-  historyRefusal,
-  printRecopies,
-  printTailCommands,
-  type RecopyOptions,
-  warnOfUnrecorded,
-} from './recopy.ts'
+import { checkRecopyOptions, historyRefusal, printRecopies, type RecopyOptions } from './recopy.ts'
 import { printRestoreRows } from './restore-rows.ts'
+import { type Request, runRecopy } from './run-recopy.ts'
 import { waitUntil } from './wait.ts'
-
-type Request = (more: AlterMirrorsOptions, selection?: TopicSelection) => Promise<AlterRow[]>
 
 interface Options extends MirrorActionOptions, RecopyOptions {
   readonly pattern?: string
@@ -59,35 +48,31 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
         onUnavailable: error => context.terminal.err(`Retrying: ${error.message}\n`),
       })
 
-    const recopy = options.recopy && !dryRun ? await prepareRecopy(context, request, options) : undefined
-    if (!recopy && !dryRun) await confirmAction(context, action, options, () => request({ validateOnly: true }))
-
-    const startMs = performance.now()
-    const sending = { validateOnly: dryRun, retryTimeoutMs: dryRun ? undefined : timeoutMs }
-    const fail = (error: unknown, result: readonly AlterRow[] = []): never => {
-      if (recopy) warnOfUnrecorded(context, recopy.preview, result)
-      throw error
+    if (options.recopy && !dryRun) {
+      const confirmRecopy = (preview: readonly AlterRow[]) =>
+        confirmAction(context, action, options, async () => [...preview])
+      return await runRecopy(context, { ...options, request, timeoutMs, confirm: confirmRecopy })
     }
-    const rows = await (recopy ? recopy.send(sending) : request(sending)).catch(fail)
-    const files = recopy?.files ?? []
+    if (!dryRun) await confirmAction(context, action, options, () => request({ validateOnly: true }))
+    const startMs = performance.now()
+    const rows = await request({ validateOnly: dryRun, retryTimeoutMs: dryRun ? undefined : timeoutMs })
     if (dryRun) announceDryRun(context)
     if (dryRun) printRecopies(context, rows)
     if (action === 'truncate-and-restore')
-      printRestoreRows(context, rows, { byPartition: options.includePartitions, files })
+      printRestoreRows(context, rows, { byPartition: options.includePartitions, files: [] })
     else if (action === 'failover') printFailover(context, rows, { ...options, isDry: dryRun })
     else printAlterRows(context, rows, dryRun)
     const history = dryRun ? historyRefusal(rows, options) : undefined
     if (history !== undefined) printWarnings(context, [`${history}.`])
-    printTailCommands(context, files)
     // The summary has the next step, and a line for each topic would push it off the screen.
     const isQuiet = action === 'failover' && showsSummary(context, options.details)
     const names = accepted(rows).map(row => row.mirror_topic_name)
     if (timeoutMs !== undefined && !dryRun && names.length > 0)
-      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet }).catch(error => fail(error, rows))
+      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet })
     if (mirrorActions[action].movesClients && !dryRun && names.length > 0 && !isQuiet)
       printNextStep(context, wait !== undefined)
     const refusal = refusalText(rows)
-    if (refusal !== undefined) fail(names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal), rows)
+    if (refusal !== undefined) throw names.length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
   }
 }
 
@@ -109,27 +94,6 @@ async function confirmAction(
   const impact = prompt(preview, options).filter(Boolean).join(' ')
   const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
   if (preview.length > 0) await confirm(context, false, async () => question)
-}
-
-/** Previews, confirms and exports. `send` names only the topics that the operator has seen accepted. */
-async function prepareRecopy(
-  context: CommandContext,
-  request: Request,
-  options: Options,
-): Promise<{ preview: AlterRow[]; files: ExportedFile[]; send: Request }> {
-  const preview = await request({ validateOnly: true })
-  printRecopies(context, preview)
-  const refusal = historyRefusal(preview, options)
-  if (refusal !== undefined) throw new Error(refusal)
-  await confirmAction(context, 'truncate-and-restore', options, async () => preview)
-  const files = await exportRecopies(context, preview, options)
-  const names = accepted(preview).map(row => row.mirror_topic_name)
-  const exported = files.map(({ range }) => range)
-  const send: Request = async more => [
-    ...(names.length > 0 ? await request({ ...more, exported }, names) : []),
-    ...preview.filter(isRefused),
-  ]
-  return { preview, files, send }
 }
 
 function printNextStep({ format, terminal }: CommandContext, hasWaited: boolean): void {

@@ -9,7 +9,7 @@ import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { ExportedRange, RecopyData } from '../../../rest/schemas/recopy.ts'
 import type { CommandContext } from '../../context.ts'
 import { Interrupted } from '../../failure.ts'
-import { type Column, printCommands, printRows, printText, printWarnings } from '../../output.ts'
+import { type Column, printCommands, printRows, printText } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { UsageError } from '../../usage-error.ts'
 import { byteText, counted, grouped, orUnknown } from '../../words.ts'
@@ -32,15 +32,13 @@ export interface ExportedFile {
   readonly kind: Kind
   readonly path: string
   readonly range: ExportedRange
-  /** A shell pattern for all files of this run and kind. */
-  readonly pattern: string
+  /** A shell pattern for the files of this run and kind, given one for their topics. */
+  readonly pattern: (topics: string) => string
 }
 
 /** How long a read is repeated while a leader or the link coordinator changes. */
 const RETRY_MS = 60_000
 const FILES_SHOWN = 20
-/** The error code of a row whose action was interrupted. Any other code is a refusal with its own remedy. */
-const UNAVAILABLE = 50003
 
 export function checkRecopyOptions({ recopy, exportDir, exportHistory, dryRun }: RecopyOptions): void {
   if (!recopy && (exportDir !== undefined || exportHistory))
@@ -86,6 +84,13 @@ export function historyRefusal(rows: readonly AlterRow[], { exportHistory }: Rec
   return `a recopy would delete old records of ${listed(topics)} that the other cluster does not have. Add --export-history to export them too`
 }
 
+/** A mistyped directory is found before any topic is fenced. */
+export async function checkExportDirectory({ exportDir = '' }: RecopyOptions): Promise<void> {
+  await createDirectory(exportDir).catch(cause => {
+    throw new Error(`the export to ${exportDir} has failed, and no topic was changed: ${messageOf(cause)}`, { cause })
+  })
+}
+
 /** Resolves when every range of these rows is durable. The cluster is not changed. */
 export async function exportRecopies(
   context: CommandContext,
@@ -104,8 +109,8 @@ export async function exportRecopies(
         }
       signal.throwIfAborted()
     } catch (cause) {
-      if (signal.aborted) throw new Interrupted('The export was interrupted. No topic was changed.')
-      throw new Error(`the export to ${exportDir} has failed, and no topic was changed: ${messageOf(cause)}`, { cause })
+      if (signal.aborted) throw new Interrupted('The export was interrupted. No topic was deleted.')
+      throw new Error(`the export to ${exportDir} has failed, and no topic was deleted: ${messageOf(cause)}`, { cause })
     }
   })
   printFiles(context, files)
@@ -119,7 +124,7 @@ async function exportTopic(
 ): Promise<ExportedFile[]> {
   const clusterId = await rest.clusterId()
   const directory = join(parent, exportDirectoryName(topic, timeMs))
-  const pattern = `${shellWord(parent)}/${exportDirectoryName('*', timeMs)}/*/*.log`
+  const pattern = (topics: string): string => `${shellWord(parent)}/${exportDirectoryName(topics, timeMs)}/*/*.log`
   await createDirectory(directory, { isNew: true })
   const progress = terminal.errIsScreen && terminal.outIsScreen ? new ProgressLines(terminal) : undefined
   const files: ExportedFile[] = []
@@ -153,31 +158,15 @@ export function printTailCommands({ terminal, format }: CommandContext, files: r
   if (format !== 'human') return
   const [stranded, history] = ['stranded', 'history'].map(kind => files.find(file => file.kind === kind)?.pattern)
   const steps = [
-    stranded && ['Read the stranded records:', `read ${stranded}`],
-    stranded && ['Write them to the new primary:', `produce ${stranded} --bootstrap-server HOST:PORT`],
-    history && ['Read the history:', `read ${history}`],
+    stranded && ['Read the stranded records:', `read ${stranded('*')}`],
+    stranded && [
+      'Write each input topic to the new primary. Applications repeat their output.',
+      `produce ${stranded('TOPIC')} --bootstrap-server HOST:PORT --command-config FILE`,
+    ],
+    history && ['Read the history:', `read ${history('*')}`],
   ]
   for (const [text, command] of steps.flatMap(step => (step ? [step] : []))) {
     terminal.out(`\n${text}\n`)
     printCommands(terminal, [`lockstep tail ${command}`], '')
   }
-}
-
-/** For a command that fails. Only a row that returns the recopy shows that the node has recorded it. */
-export function warnOfUnrecorded(
-  context: CommandContext,
-  preview: readonly AlterRow[],
-  rows: readonly AlterRow[],
-): void {
-  const decided = new Set(
-    rows.flatMap(({ recopy, error_code: code, mirror_topic_name: topic }) =>
-      recopy || (code && code !== UNAVAILABLE) ? topic : [],
-    ),
-  )
-  const topics = replacedOf(preview).flatMap(({ topic }) => (decided.has(topic) ? [] : topic))
-  if (topics.length === 0) return
-  printWarnings(context, [
-    `The recopy of ${listed(topics)} may not have been recorded. In that case the topic becomes writable again with ` +
-      'all its records. If lockstep mirror list then shows it as STOPPED or not at all, repeat the command.',
-  ])
 }

@@ -147,13 +147,13 @@ export class AclFence {
   }
 
   /** Names a DENY that applies to the nodes, with the remedy. With `isPlanned`, it ignores a block that will be replaced. */
-  denialOf(topic: string, { isPlanned = false } = {}): string | undefined {
+  denialOf(topic: string, { isPlanned = false, replacesDeny = false } = {}): string | undefined {
     const own = this.#ownPrincipals()
     const isReplaced = (acl: AclBinding): boolean =>
       isPlanned &&
-      this.replacesWriteBlock(topic) &&
+      this.#mayAlterAcls &&
       aclKey(acl) === aclKey(denyWrites(topic)) &&
-      this.#acls.has(markerOf(acl))
+      (replacesDeny || this.#acls.has(markerOf(acl)))
     const deny = this.#acls
       .covering(topic)
       .find(acl => deniesWrite(acl) && (acl.principal === EVERYONE || own.has(acl.principal)) && !isReplaced(acl))

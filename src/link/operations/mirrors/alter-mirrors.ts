@@ -52,6 +52,7 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly action: MirrorAction
   readonly selection: MirrorSelection
   readonly validateOnly: boolean
+  readonly awaitExport?: boolean | undefined
   readonly exported?: readonly ExportedRange[] | undefined
   /** A cutover repeats this dry run while it waits, so it must be quick. It waits for no round of schema sync. */
   readonly isPoll?: boolean

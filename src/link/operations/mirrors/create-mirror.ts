@@ -45,7 +45,7 @@ import {
   previewMirror,
   withCurrentStarts,
 } from './plan-mirror.ts'
-import { deleteReplaced } from './replace-topic.ts'
+import { deleteReplaced, deletionOfRecreated } from './replace-topic.ts'
 
 export type CreationContext = Pick<
   OperationContext,
@@ -134,10 +134,11 @@ export async function finishMirrorCreation(
   const link = context.desired.link(creation.linkId)
   if (!link || !(await deleteReplaced(context, creation))) return withdraw(context, creation)
   const present = context.destination.topic(creation.mirrorTopic)
-  if (present) {
+  const vacate = present && creation.replaces && (await deletionOfRecreated(context, present))
+  if (present && !vacate) {
     // The link's property may have changed since that attempt chose the fence.
     const fence = context.destination.fence?.forwarding ? 'changing' : 'standard'
-    if (mayBeOurs() && (await isUntouched(context, present, creation)))
+    if (mayBeOurs() && !creation.replaces && (await isUntouched(context, present, creation)))
       return bind(context, present, { ...(await withCurrentStarts(context, creation)), fence })
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
@@ -145,7 +146,7 @@ export async function finishMirrorCreation(
   // An earlier attempt may have created the fence's ACLs.
   const operatorAcls = mayBeOurs() ? [] : operatorAclsOf(context, creation.mirrorTopic)
   const fence = fenceOf(context, creation)
-  const { topic, hasWaited } = await createTopic(context, creation, { mayBeOurs, operatorAcls, fence })
+  const { topic, hasWaited } = await createTopic(context, creation, { mayBeOurs, vacate, operatorAcls, fence })
   await bind(context, topic, {
     ...(hasWaited || mayBeOurs() ? await withCurrentStarts(context, creation) : creation),
     operatorAcls,
@@ -201,9 +202,11 @@ async function createTopic(
   creation: MirrorCreationRecord,
   {
     mayBeOurs,
+    vacate,
     ...fencing
   }: {
     mayBeOurs: () => boolean
+    vacate: (() => Promise<void>) | undefined
     operatorAcls: readonly FenceAcl[]
     fence: 'standard' | 'forwarding'
   },
@@ -219,14 +222,14 @@ async function createTopic(
     return isWanted
   }
   const result = await admin()
-    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false, onThrottled })
+    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false, onThrottled, vacate })
     .finally(() => context.throttledCreations.end(topic))
     .catch(async error => {
       if (!destination.topic(topic)) await withdraw(context, creation)
       throw error
     })
   if (result.ok) return { topic: result.topic, hasWaited }
-  if (result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs()))
+  if (vacate || result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs()))
     throw stillTrying(topic, result.message)
   await withdraw(context, creation)
   throw creationError(topic, isWanted ? result : { ...result, message: NO_LONGER_WANTED })

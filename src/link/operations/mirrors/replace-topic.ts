@@ -6,6 +6,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
+import type { DestinationTopic } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -73,12 +74,36 @@ export async function deleteReplaced(
   const { topicId, endOffsets: recordedEnds } = creation.replaces
   const topic = destination.topicById(topicId)
   if (!topic) return true
-  const presentEnds = await mapAll([...Array(topic.partitions).keys()], async partition => {
-    const log = await destination.openLog(topicId, partition)
-    return (await log.refresh()).logEndOffset
-  })
+  const presentEnds = await endsOf(context, topic)
   if (String(presentEnds) !== String(recordedEnds)) return false
   await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
   logger.warn('deleted a diverged topic, to mirror it again', { topic: topic.name, endOffsets: recordedEnds })
   return true
+}
+
+const endsOf = (
+  { destination }: Pick<Context, 'destination'>,
+  { topicId, partitions }: DestinationTopic,
+): Promise<number[]> =>
+  mapAll([...Array(partitions).keys()], async partition => {
+    const log = await destination.openLog(topicId, partition)
+    return (await log.refresh()).logEndOffset
+  })
+
+/**
+ * With `auto.create.topics.enable`, a running consumer creates the deleted topic again, with the brokers' defaults.
+ * Resolves to the deletion of that topic, or to undefined if it has ever had a record.
+ */
+export async function deletionOfRecreated(
+  context: Pick<Context, 'destination' | 'admin' | 'logger'>,
+  topic: DestinationTopic,
+): Promise<(() => Promise<void>) | undefined> {
+  const recordedEnds = await endsOf(context, topic)
+  if (recordedEnds.some(end => end > 0)) return undefined
+  return async () => {
+    if (!context.destination.topicById(topic.topicId)) return
+    const presentEnds = await endsOf(context, topic)
+    context.logger.warn('deleting an empty topic that has the name of a replaced one', { topic: topic.name })
+    await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
+  }
 }

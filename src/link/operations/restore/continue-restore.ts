@@ -18,6 +18,7 @@ import type { MirrorRecord, TruncationRecord } from '../../state/records/mirror-
 import { settleGroups } from '../../tasks/groups/settle-groups.ts'
 import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
 import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
+import { assertNoTransactions, endTransactions, endTransactionsInLogs } from './open-transactions.ts'
 import { missingExport } from './plan-recopy.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { replaceWriteBlock } from './replace-write-block.ts'
@@ -31,6 +32,7 @@ export type RestoreContext = Pick<
   | 'linkChanges'
   | 'destination'
   | 'admin'
+  | 'topicConfigs'
   | 'tailExports'
   | 'incidents'
   | 'clock'
@@ -51,6 +53,7 @@ export interface DecidedRestore {
 export interface RecopyConsent {
   readonly recopy?: boolean | undefined
   readonly paused?: boolean | undefined
+  readonly awaitExport?: boolean | undefined
   readonly exported?: readonly ExportedRange[] | undefined
 }
 
@@ -65,12 +68,22 @@ export function assertConsent({ topic, recopy }: RestorePlan, consent: RecopyCon
   if (!consent.recopy) throw linkError('MIRROR_NEEDS_RECOPY', { topic: topic.name, reason: recopy.reason })
   const reason = consent.paused
     ? 'a new copy cannot begin as a paused mirror. Leave out --paused'
-    : !isDryRun && missingExport(recopy.view, consent.exported ?? [])
+    : !isDryRun && !consent.awaitExport && missingExport(recopy.view, consent.exported ?? [])
   if (reason) throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
 }
 
 export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
   stopping === undefined && (state === 'PENDING_SETUP_FOR_RESTORE' || state === 'PENDING_RESTORE')
+
+export const awaitsExport = (
+  { runtime }: Pick<RestoreContext, 'runtime'>,
+  { linkId, topicId, state, restore, reversal }: MirrorRecord,
+): boolean =>
+  state === 'PENDING_SETUP_FOR_RESTORE' &&
+  runtime(linkId)?.awaitedExports.has(topicId) === true &&
+  (restore?.givenUp ?? reversal?.givenUp) === undefined
+
+export const AWAITING_EXPORT = 'read-only until truncate-and-restore --recopy replaces it; a failover makes it writable'
 
 /** The caller holds the mirror's queue. Rejects with the current blocker, and the reconciler then retries. */
 export async function continueRestore(context: RestoreContext, id: MirrorId, phase: Phase): Promise<void> {
@@ -80,6 +93,7 @@ export async function continueRestore(context: RestoreContext, id: MirrorId, pha
   try {
     if (isReturning(record)) return await finishGivingBack(context, id)
     if (record.restore?.givenUp !== undefined) return await finishGivingUp(context, id)
+    if (awaitsExport(context, record)) return
     if (record.state === 'PENDING_SETUP_FOR_RESTORE') await decideRestore(context, id, phase)
     await finishRestore(context, id, phase)
   } catch (error) {
@@ -119,12 +133,20 @@ export async function decideRestore(
   // publishes its state before it reads the other's, so at least one of them sees the conflict.
   await context.published()
   try {
-    const plan = await planRestore(context, link, { name: mirrorTopic, phase })
+    const mayRecopy = recopier?.recopy === true
+    await (mayRecopy ? endTransactions : assertNoTransactions)(context, topic)
+    const plan = await planRestore(context, link, { name: mirrorTopic, phase, mayRecopy })
     const { truncations, warnings, rebatchedEnds, recopy } = plan
     await phase.barrier()
     assertConsent(plan, recopier ?? {})
     if (recopy) {
-      await recopier?.replace(plan)
+      if (recopier?.awaitExport)
+        await endTransactionsInLogs(
+          context,
+          topic,
+          plan.partitions.map(({ log }) => log),
+        )
+      else await recopier?.replace(plan)
       return { truncations, warnings, recopy: recopy.view }
     }
     const records = sum(truncations)

@@ -10,10 +10,12 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
-import type { SourceCluster } from '../../ports/index.ts'
+import { tailFrom } from '../../mirror/partition/divergent-tail.ts'
+import type { ReadableLog, SourceCluster } from '../../ports/index.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 
 export interface ComparedPartition extends TruncationRecord {
+  readonly log: ReadableLog
   readonly logStartOffset: number
   readonly remote: SourceBounds
 }
@@ -22,6 +24,8 @@ export interface RecopySubject {
   readonly topic: string
   readonly topicId: Uuid
   readonly source: Pick<SourceCluster, 'readBatches'>
+  /** The topic's own `retention.ms`, or -1 if it deletes no records by age. */
+  readonly retentionMs: number
   /** The link's rate limit, if it has one. */
   readonly bytesPerSecondMax: number | undefined
   readonly clock: Clock
@@ -34,15 +38,36 @@ export async function planRecopy(
   subject: RecopySubject,
   partitions: readonly ComparedPartition[],
 ): Promise<RecopyView> {
-  return { topicId: subject.topicId, ...(await estimate(subject, partitions)), ranges: partitions.flatMap(rangesOf) }
+  const ranges: RecopyView['ranges'][number][] = []
+  for (const partition of partitions) ranges.push(...(await rangesOf(subject, partition)))
+  return { topicId: subject.topicId, ...(await estimate(subject, partitions)), ranges }
 }
 
-/** What the deletion of the topic removes, and the remote cluster does not have. */
-function rangesOf({ partition, logStartOffset, offset, endOffset, messages, remote }: ComparedPartition) {
-  const history = { partition, kind: 'history', fromOffset: logStartOffset } as const
-  const historyEnd = Math.min(offset, remote.earliest)
+/** A broker deletes only whole segments, so a log keeps expired records for a while. Each batch must prove its age. */
+async function firstUnexpired(
+  { retentionMs, clock }: RecopySubject,
+  log: ReadableLog,
+  { from, to }: Record<'from' | 'to', number>,
+): Promise<number> {
+  if (!(retentionMs >= 0) || from >= to) return from
+  let offset = from
+  for await (const bytes of tailFrom(log, from))
+    for (const { maxTimestamp, lastOffset } of batchesIn(bytes)) {
+      if (offset >= to || maxTimestamp < 0 || maxTimestamp >= clock.nowMs() - retentionMs) return offset
+      offset = lastOffset + 1
+    }
+  return offset
+}
+
+/** What the deletion of the topic removes, and the remote cluster does not have. Stranded records never expire. */
+async function rangesOf(
+  subject: RecopySubject,
+  { partition, log, logStartOffset, offset, endOffset, messages, remote }: ComparedPartition,
+): Promise<RecopyView['ranges']> {
+  const toOffset = Math.min(offset, remote.earliest)
+  const fromOffset = await firstUnexpired(subject, log, { from: logStartOffset, to: toOffset })
   return [
-    ...(logStartOffset < historyEnd ? [{ ...history, toOffset: historyEnd }] : []),
+    ...(fromOffset < toOffset ? [{ partition, kind: 'history', fromOffset, toOffset } as const] : []),
     ...(messages > 0 ? [{ partition, kind: 'stranded', fromOffset: offset, toOffset: endOffset } as const] : []),
   ]
 }

@@ -4,7 +4,6 @@
  */
 
 import { mapBounded } from '../../../core/bounded-work.ts'
-import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Phase } from '../../../core/phases.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
@@ -31,11 +30,15 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 import { type ComparedPartition, planRecopy } from './plan-recopy.ts'
 import { recordedEnds } from './recorded-ends.ts'
+import { hasManualWriteBlock } from './replace-write-block.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'admin' | 'clock' | 'runtime'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'admin' | 'topicConfigs' | 'clock' | 'runtime'>
 
 /** Partitions that are compared concurrently. */
 const parallel = 8
+
+const DENY_REPLACED =
+  'The write fence replaces the DENY WRITE for User:* that only this cluster has, so that a later switch admits producers.'
 
 export interface RestorePlan {
   readonly topic: DestinationTopic
@@ -48,6 +51,8 @@ export interface RestorePlan {
   readonly rebatchedEnds: readonly number[]
   /** Present if the topic can become a mirror only by a new copy. */
   readonly recopy?: { readonly reason: string; readonly view: RecopyView }
+  /** The fence takes the place of an operator's DENY WRITE. */
+  readonly replacesDeny: boolean
   readonly warnings: readonly Warning[]
 }
 
@@ -55,13 +60,18 @@ export interface RestorePlan {
 export async function planRestore(
   context: Context,
   link: LinkRecord,
-  { name, phase }: { readonly name: string; readonly phase: Phase },
+  { name, phase, mayRecopy }: { readonly name: string; readonly mayRecopy: boolean; readonly phase: Phase },
 ): Promise<RestorePlan> {
   const refuse = (reason: string) => linkError('MIRROR_CANNOT_RESTORE', { topic: name, reason })
-  await assertAdoptable(context, localTopic(context, link, { name, refuse }), refuse)
-  const topic = localTopic(context, link, { name, refuse })
+  const { topicId } = localTopic(context, link, { name, refuse })
   const { source, status, runtime } = requireRunning(context, link.linkId)
   if (runtime.configs.must('cluster.link.paused')) throw linkError('LINK_PAUSED', { link: link.name })
+  // From the start of the restore on, such a DENY can belong to the fence.
+  const isUnfenced = (context.desired.mirror(link.linkId, name)?.state ?? 'STOPPED') === 'STOPPED'
+  const replacesDeny = isUnfenced && (await hasManualWriteBlock(context, source, name))
+  const unadoptable = await takeoverOf(context).adoption?.refusal(topicId, { replacesDeny })
+  if (unadoptable !== undefined) throw refuse(unadoptable)
+  const topic = localTopic(context, link, { name, refuse })
   return await querySource(link.name, source, async () => {
     const { clusterId } = context.destination
     const { comparison } = context.destination.appender
@@ -72,16 +82,24 @@ export async function planRestore(
     if (peer.kind === 'problem') throw peer.why === 'failed' ? notRead(link, peer.message) : refuse(peer.message)
     assertPromoted(peer.contents, link, { topic: sourceTopic, refuse })
     const { chain, warnings: unchecked } = checkedChain(view, { link, sourceTopic, mirrorTopic: name, clusterId })
-    if (sourceTopic.partitions.length < topic.partitions)
-      throw refuse(`it has ${topic.partitions} partitions, but the remote topic has ${sourceTopic.partitions.length}`)
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
-    const warnings = coded('CHAIN_NOT_CHECKED', ...unchecked)
+    // A client can create the topic again after its deletion. A recopy then exports all of it.
+    const [original] =
+      peer.contents.mirrorOf(link.linkId, { mirrorTopic: name, topicId: sourceTopic.topicId })?.chain ?? []
+    const isRecreated =
+      mayRecopy && limits.common.size === 0 && original !== undefined && original.topicId !== topic.topicId
+    if (!isRecreated && sourceTopic.partitions.length < topic.partitions)
+      throw refuse(`it has ${topic.partitions} partitions, but the remote topic has ${sourceTopic.partitions.length}`)
+    const warnings = [
+      ...coded('CHAIN_NOT_CHECKED', ...unchecked),
+      ...coded('DENY_REPLACED', replacesDeny && DENY_REPLACED),
+    ]
     const { appender } = context.destination
     const rebatches = peer.contents.cluster?.rebatches === true && comparison === 'batch'
     const own = context.desired.mirror(link.linkId, name)
     const isCompacted = context.destination.topicConfig(topic.topicId, 'cleanup.policy')?.value?.includes('compact')
     const partitions = await mapBounded([...Array(topic.partitions).keys()], parallel, async partition => {
-      const recorded = limits.common.get(partition)
+      const recorded = isRecreated ? 0 : limits.common.get(partition)
       if (recorded === undefined) throw refuse(`the last common offset of partition ${partition} cannot be determined`)
       // A recopy deletes the log, so the export must have the records that only this cluster has committed.
       const isPeersStop = comparison === 'record' && limits.ofPeer.get(partition) === recorded
@@ -97,13 +115,22 @@ export async function planRestore(
         rebatchedEnd: known,
         isCompacted: isCompacted === true,
       }
-      const remote = await queryBounds(copies)
+      const remote = partition < sourceTopic.partitions.length ? await queryBounds(copies) : { earliest: 0, latest: 0 }
       // The offsets just below the limit are a client-mode copy, unless this cluster has mirrored them.
       const isPeersCopy = limit <= Math.max(limits.ofPeer.get(partition) ?? 0, known) && remote.earliest < limit
       const isByRecord = comparison === 'record' || (rebatches && isPeersCopy)
-      const found: Found | string = isByRecord
-        ? await compareByRecord(copies, limit, remote)
-        : (purgedBeyond(copies, limit) ?? (await findTruncationOffset(copies, limit, remote)))
+      const compare = async (): Promise<Found | string> => {
+        if (isRecreated)
+          return {
+            offset: log.state().logStartOffset,
+            sourceEpoch: undefined,
+            warnings: [],
+            divergence: 'the topic was created again',
+          }
+        if (isByRecord) return await compareByRecord(copies, limit, remote)
+        return purgedBeyond(copies, limit) ?? (await findTruncationOffset(copies, limit, remote))
+      }
+      const found = await compare()
       if (typeof found === 'string') throw refuse(`partition ${partition}: ${found}`)
       warnings.push(...found.warnings.flatMap(text => coded('TRUNCATION', `Partition ${partition}: ${text}.`)))
       const { offset, sourceEpoch } = found
@@ -114,12 +141,13 @@ export async function planRestore(
         offset < endOffset && !divergence && (await appender.truncationRefusal(topic.topicId, partition, offset))
       const truncation = { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
       const rebatchedEnd = isByRecord ? offset : Math.min(known, offset)
-      return { ...truncation, truncation, logStartOffset, remote, rebatchedEnd, divergence, refusal }
+      return { ...truncation, truncation, log, logStartOffset, remote, rebatchedEnd, divergence, refusal }
     })
     const plan = {
       topic,
       sourceTopic,
       chain,
+      replacesDeny,
       partitions,
       truncations: partitions.map(({ truncation }) => truncation),
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
@@ -131,7 +159,16 @@ export async function planRestore(
     if (!first) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
-    const subject = { topic: name, topicId: topic.topicId, source, bytesPerSecondMax, clock: context.clock }
+    const configOf = (key: string) => context.topicConfigs.of(topic.topicId, key)?.value
+    const retentionMs = configOf('cleanup.policy')?.includes('delete') ? Number(configOf('retention.ms') ?? -1) : -1
+    const subject = {
+      retentionMs,
+      topic: name,
+      topicId: topic.topicId,
+      source,
+      bytesPerSecondMax,
+      clock: context.clock,
+    }
     const reason = `in partition ${first.partition}, ${first.divergence}${more}`
     return { ...plan, warnings, recopy: { reason, view: await planRecopy(subject, partitions) } }
   })
@@ -163,8 +200,8 @@ async function compareByRecord(copies: BothCopies, limit: number, remote: Source
   }
   const ends = `the log ends at offset ${logEndOffset}`
   if (offset < logEndOffset) return { ...found, divergence: diverged(offset, logEndOffset) }
-  // Skipping the offsets in between would delete the whole log.
-  if (logStartOffset < logEndOffset && logEndOffset < remote.earliest)
+  // Skipping the offsets in between would delete the whole log. In client mode, it would fail even an empty mirror.
+  if ((logStartOffset < logEndOffset || copies.comparison === 'record') && logEndOffset < remote.earliest)
     return { ...found, divergence: `${ends}, but the remote log starts at offset ${remote.earliest}` }
   // A mirror of whole batches cannot continue inside a batch of the remote copy.
   if (copies.comparison === 'batch' && logEndOffset < limit)
@@ -182,22 +219,6 @@ function historyWarning(partitions: readonly ComparedPartition[]): string | unde
     `Only this cluster has the records of ${listed(ranges)}. A mirror deletes them when it follows the log start ` +
     'offset of its source, unless it has its own retention.'
   )
-}
-
-/** The marker of an open transaction would move the log end after the comparison. */
-async function assertAdoptable(context: Context, { topicId }: DestinationTopic, refuse: Refuse): Promise<void> {
-  const { adoption } = takeoverOf(context)
-  if (!adoption) return
-  const refusal = await adoption.refusal(topicId)
-  if (refusal !== undefined) throw refuse(refusal)
-  const producerIds = await adoption.pendingTransactions(topicId).catch(error => {
-    throw new Error(`its open transactions are unknown: ${messageOf(error)}`, { cause: error })
-  })
-  if (producerIds.size > 0)
-    throw refuse(
-      `it has open transactions of the producer ids ${listed([...producerIds].map(String))}. Stop its producers on this ` +
-        'cluster, and try again when the transactions have timed out. kafka-transactions.sh finds those that hang',
-    )
 }
 
 /** The next read may succeed, so this error is retriable and does not cancel the restore. */

@@ -13,7 +13,9 @@ import { entryState } from '../../state/transition.ts'
 import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import {
+  AWAITING_EXPORT,
   assertConsent,
+  awaitsExport,
   type DecidedRestore,
   decideRestore,
   type Recopier,
@@ -21,10 +23,12 @@ import {
   type RestoreContext,
   sum,
 } from './continue-restore.ts'
+import { assertNoTransactions } from './open-transactions.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
+import { markAsWriteBlock } from './replace-write-block.ts'
 
-type Context = RestoreContext & Pick<OperationContext, 'operations' | 'topicConfigs' | 'chains' | 'reconcile'>
+type Context = RestoreContext & Pick<OperationContext, 'operations' | 'chains' | 'reconcile'>
 
 /** The operator's consent and export are not stored, so the reconciler cancels the restore. */
 const NOT_CONTINUED =
@@ -48,13 +52,16 @@ export async function restoreMirror(
     throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'this node cannot export records' })
   // The plan is made outside the queues, so that no other action waits for an unresponsive source. A refusal at this
   // point changes nothing.
-  const plan = await options.phases.run(phase => prepare(context, id, phase).finally(phase.barrier))
+  const plan = await options.phases.run(phase => prepare(context, id, phase, options).finally(phase.barrier))
   assertConsent(plan, options)
   const decided = await context.operations.run(topicNameQueue(id.mirrorTopic), () =>
     context.operations.run(mirrorQueue(id), () =>
       options.phases.run(async phase => {
         await accept(context, id, { found: plan, options })
-        return await decide(context, id, phase, { ...options, isRecopy: plan.recopy !== undefined })
+        return await decide(context, id, phase, {
+          ...options,
+          isRecopy: plan.recopy !== undefined && !options.awaitExport,
+        })
       }),
     ),
   )
@@ -65,7 +72,7 @@ export async function restoreMirror(
 /** What a restore would truncate now. Changes nothing. */
 export async function previewRestore(context: Context, id: MirrorId, options: RestoreOptions): Promise<ActionResult> {
   if (hasFailed(context, id)) return resultOf(await previewRepair(context, id))
-  const plan = await options.phases.run(phase => prepare(context, id, phase))
+  const plan = await options.phases.run(phase => prepare(context, id, phase, options))
   assertConsent(plan, options, { isDryRun: true })
   return resultOf({
     truncations: plan.truncations,
@@ -77,11 +84,22 @@ export async function previewRestore(context: Context, id: MirrorId, options: Re
 const hasFailed = ({ desired }: Context, { linkId, mirrorTopic }: MirrorId): boolean =>
   desired.mirror(linkId, mirrorTopic)?.state === 'FAILED'
 
-async function prepare(context: Context, id: MirrorId, phase: Phase): Promise<RestorePlan> {
+async function prepare(
+  context: Context,
+  id: MirrorId,
+  phase: Phase,
+  { recopy: mayRecopy = false }: RecopyConsent,
+): Promise<RestorePlan> {
   const link = context.desired.link(id.linkId)
   if (!link) throw linkError('LINK_NOT_FOUND', { link: id.linkId })
   assertRestorable(context, id)
-  return await planRestore(context, link, { name: id.mirrorTopic, phase })
+  const plan = await planRestore(context, link, { name: id.mirrorTopic, phase, mayRecopy })
+  if (!mayRecopy && !plan.recopy)
+    await assertNoTransactions(context, plan.topic).catch(error => {
+      if (error instanceof OperationalError) throw error
+      throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: `${messageOf(error)}. Try again` })
+    })
+  return plan
 }
 
 /** The record that becomes a mirror again, or undefined if the current topic of this name has none. */
@@ -91,7 +109,7 @@ function assertRestorable(context: Context, id: MirrorId): MirrorRecord | undefi
   if (!record || (topic && record.topicId !== topic.topicId)) return undefined
   if (record.state === 'FAILED')
     throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'its state has just changed. Try again' })
-  return assertTransition(context, id, 'restore')
+  return awaitsExport(context, record) ? record : assertTransition(context, id, 'restore')
 }
 
 async function accept(
@@ -106,6 +124,16 @@ async function accept(
   const { topic, sourceTopic, chain } = found
   const timeMs = context.clock.nowMs()
   const { paused = false, exportDivergent: exportsTail = false } = options
+  const known = assertRestorable(context, id)
+  const isFenced = known && awaitsExport(context, known)
+  const isAwaited = options.recopy && options.awaitExport
+  context.runtime(linkId)?.awaitedExports[isAwaited ? 'add' : 'delete'](topic.topicId)
+  const reason = isAwaited ? AWAITING_EXPORT : 'truncate-and-restore requested'
+  if (isFenced)
+    return void (await context.changes.update(id, record =>
+      record.reason === reason ? record : { ...record, reason },
+    ))
+  if (found.replacesDeny) await markAsWriteBlock(context, mirrorTopic)
   const plan = context.admin().handOver.plan(topic.topicId)
   const restore: RestoreRecord = { paused, exportsTail, sinceMs: timeMs, truncations: [], plan, givenUp: undefined }
   const trueConfigs = context.topicConfigs.keptOf(topic.topicId)
@@ -115,7 +143,6 @@ async function accept(
     sourceClusterId: link.remoteClusterId ?? '',
   }
   const operatorAcls = operatorAclsOf(context, mirrorTopic)
-  const reason = 'truncate-and-restore requested'
   if (assertRestorable(context, id))
     await context.changes.transition(id, { event: 'restore', reason }, record => {
       return { ...record, ...source, operatorAcls, ...closedFor(record, { restore, trueConfigs }) }

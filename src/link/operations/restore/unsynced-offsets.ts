@@ -6,7 +6,7 @@ import { listed } from '../../../core/listed.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
-import type { Destination } from '../../ports/index.ts'
+import type { Destination, GroupOffset } from '../../ports/index.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import type { RowReport } from '../stop/mirror-positions.ts'
@@ -19,26 +19,34 @@ export async function reportUnsyncedOffsets(destination: Destination, link: Link
   const configs = new LinkConfigs(link.configs)
   const isSynced = configs.must('consumer.offset.sync.enable') ? syncedGroups(configs) : () => false
   const unread: string[] = []
-  const byTopic = new Map<string, string[]>()
+  const byTopic = new Map<string, [group: string, offsets: GroupOffset[]][]>()
   for (const kind of groupKinds) {
     const groups = await kind.allHere(destination).catch(error => void unread.push(messageOf(error)))
     await mapBounded(groups?.filter(group => !isSynced(group)) ?? [], GROUPS_AT_ONCE, async group => {
       const found = await kind.here(destination, group).catch(() => undefined)
       if (found?.kind !== 'offsets') return void unread.push(`group "${group}"`)
-      for (const [topic, offsets] of Map.groupBy(found.offsets, ({ topic }) => topic)) {
-        const places = offsets.map(({ partition, offset }) => `partition ${partition} at ${offset}`)
-        byTopic.set(topic, [...(byTopic.get(topic) ?? []), `"${group}" (${listed(places, NAMED_MAX)})`])
-      }
+      for (const [topic, offsets] of Map.groupBy(found.offsets, ({ topic }) => topic))
+        byTopic.set(topic, [...(byTopic.get(topic) ?? []), [group, offsets]])
     })
   }
   return row => {
     if (!row.recopy) return row
-    const groups = byTopic.get(row.mirrorTopicName)?.sort()
+    // Beyond the common records, the new copy has others at the same offsets, which the group has not read.
+    const commonEnds = new Map(row.partitions.map(({ partition, endOffset }) => [partition, endOffset]))
+    const placeOf = ({ partition, offset }: GroupOffset): string =>
+      `partition ${partition} at ${Math.min(offset, commonEnds.get(partition) ?? offset)}`
+    const groups = byTopic
+      .get(row.mirrorTopicName)
+      ?.map(([group, offsets]) => `"${group}" (${listed(offsets.map(placeOf), NAMED_MAX)})`)
+      .sort()
     const lost =
       groups &&
       `The link does not sync these groups, so they lose their offsets with the topic: ${listed(groups, NAMED_MAX)}. ` +
-        'Set them again with kafka-consumer-groups once the new mirror has caught up.'
-    const unknown = unread.length > 0 && `Other groups may lose their offsets too. Not read: ${listed(unread.sort())}.`
+        'Set them to these offsets with kafka-consumer-groups once the new mirror has caught up.'
+    const unknown =
+      unread.length > 0 &&
+      `Kafka deletes the offsets of every group in a replaced topic, and the nodes could not read these: ${listed(unread.sort())}. ` +
+        'Note their offsets with kafka-consumer-groups before the recopy.'
     return warned(row, coded('GROUPS_NOT_SYNCED', lost, unknown))
   }
 }

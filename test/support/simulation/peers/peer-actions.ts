@@ -35,7 +35,12 @@ export function actAtRandom(run: PeersRun): void {
   else if (chance < 0.67) requestOnBoth(run, topic)
   else if (chance < 0.672) deleteLink(run, side)
   else if (chance < 0.7) relink(run)
-  else if (chance < 0.78) crash(run, side)
+  else faultAtRandom(run, side, chance)
+}
+
+/** `chance` is between 0.7 and 1. */
+export function faultAtRandom(run: PeersRun, side: SimulatedPeer, chance: number): void {
+  if (chance < 0.78) crash(run, side)
   else if (chance < 0.87) restart(run)
   else if (chance < 0.94) cut(run, side)
   else misbehave(run, side)

@@ -3,6 +3,7 @@
 
 import { equal } from 'node:assert/strict'
 import type { Simulator } from '../simulator.ts'
+import { Administration } from './administration.ts'
 import { bringTogether } from './bring-together.ts'
 import { actAtRandom, heal } from './peer-actions.ts'
 import { PeersRun } from './peers-run.ts'
@@ -70,7 +71,15 @@ async function groupsAtRest({ fixture, groups }: PeersRun): Promise<void> {
   equal(groups.snapshot(), before, 'offsets of groups swing')
 }
 
+async function simulateAdministration(seed: number): Promise<Administration['counts']> {
+  const run = new PeersRun(seed)
+  const administration = new Administration(run)
+  await administration.simulate().catch(error => Promise.reject(new PeersFailure(run, error)))
+  for (const side of run.fixture.sides) side.cluster.process.kill()
+  return administration.counts
+}
+
 export const peersSimulator: Simulator = async seed => {
   const { divergences, restores, acknowledged, consumed } = await simulatePeers(seed)
-  return { divergences, restores, acknowledged, consumed }
+  return { divergences, restores, acknowledged, consumed, ...(await simulateAdministration(seed)) }
 }

@@ -1,0 +1,191 @@
+/**
+ * Ordinary work after a switch, and the way back to a primary whose applications still run. Only the west's half has the
+ * topic selection, as in a plan. The tests of a pair run in order. LOCKSTEP_EAST_MODE selects the first primary's mode.
+ */
+import { deepStrictEqual, doesNotMatch, match, ok, rejects, strictEqual } from 'node:assert/strict'
+import { globSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { openExport } from '../../../src/cli/commands/tail/exported-records.ts'
+import { selecting } from '../../../src/link/fakes/planned-halves.ts'
+import { diagnosing } from '../../support/client-mode/client-fixture.ts'
+import { eventually } from '../../support/eventually.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import type { Acl } from '../../support/security/acls-in-force.ts'
+import { allow } from '../../support/security/secured-cluster.ts'
+import type { Region } from '../../support/switchback/region.ts'
+import { type RegionPair, startRegionPair } from '../../support/switchback/region-pair.ts'
+import { assertFollows, FORCED, WAIT, whenReady } from '../../support/switchback/switchback.ts'
+
+const mode = process.env['LOCKSTEP_EAST_MODE'] === 'joined' ? 'joined' : 'client'
+const TOPICS = ['shop.orders', 'shop.payments', 'shop.denied', 'shop.expired', 'shop.new'] as const
+const [ORDERS, PAYMENTS, DENIED, EXPIRED, NEW] = TOPICS
+const READER = allow('app', ['TOPIC', ORDERS], 'READ')
+const REVERSE = 'mirror reverse-and-start --pattern .* --together'
+const SCOPE = { 'acl.sync.scope': 'SELECTION' }
+
+let pair: RegionPair
+const diagnosed = diagnosing(() => pair)
+
+const revoke = ({ admin }: Region, filters: readonly Acl[]) =>
+  admin.call('admin-security', { op: 'delete-acls', filters })
+
+const commit = ({ admin }: Region, offset: number) =>
+  eventually(async () => {
+    const request = { op: 'alter-offsets', group: 'billing', offsets: { [`${ORDERS}-0`]: offset } }
+    deepStrictEqual(Object.values(await admin.call<object>('admin-groups', request)), ['ok'])
+  }, WAIT)
+
+const awaitOffset = ({ admin }: Region, offset: number) =>
+  eventually(async () => {
+    const found = await admin.call<Record<string, [number]>>('admin-groups', { op: 'offsets', group: 'billing' })
+    strictEqual(found[`${ORDERS}-0`]?.[0], offset)
+  }, WAIT)
+
+const awaitMirrors = (standby: Region, primary: Region, topics: readonly string[] = TOPICS) =>
+  eventually(() => Promise.all(topics.map(topic => assertFollows(standby, primary, topic))), WAIT)
+
+const produce = ({ admin }: Region, topic: string, count: number) =>
+  admin.produce(topic, { partition: 0, idempotent: false, generate: { count } })
+
+async function create(region: Region, topic: string): Promise<void> {
+  await region.admin.createTopic(topic, { partitions: 2 })
+  await produce(region, topic, 100)
+}
+
+async function purge({ admin }: Region, topic: string): Promise<void> {
+  await admin.deleteRecords(topic, { 0: (await admin.describe(topic)).partitions[0]?.highWatermark ?? 0 })
+}
+
+/** Resolves to the acknowledged offsets, once the fence has refused a record. */
+async function produceUntilFenced({ application }: Region, signal: AbortSignal): Promise<number[]> {
+  const offsets: number[] = []
+  while (!signal.aborted) {
+    const sent = await application
+      .produce(ORDERS, { partition: 0, idempotent: false, records: [{ value: 'late' }] })
+      .catch(() => undefined)
+    if (!sent) break
+    offsets.push(Number(sent.first[0]))
+  }
+  return offsets
+}
+
+describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java') }, () => {
+  before(
+    diagnosed(async () => {
+      pair = await startRegionPair({
+        east: { mode },
+        linkConfigs: { east: SCOPE, west: { ...SCOPE, ...selecting('shop.') } },
+      })
+      const { east, west } = pair
+      await east.grant([
+        ...READER,
+        ...allow('app', ['TOPIC', 'shop.', 'PREFIXED'], 'WRITE'),
+        ...allow('app', ['TRANSACTIONAL_ID', 'shop'], 'WRITE'),
+        ...allow('lockstep', ['TRANSACTIONAL_ID', 'shop'], 'WRITE'),
+      ])
+      for (const topic of TOPICS.slice(0, -1)) await create(east, topic)
+      await commit(east, 50)
+      await awaitMirrors(west, east, TOPICS.slice(0, -1))
+      await whenReady(west, REVERSE, FORCED)
+    }),
+  )
+  after(() => pair?.close())
+
+  test(
+    'a topic that is created at the new primary gets a standby',
+    diagnosed(async () => {
+      await create(pair.west, NEW)
+      await awaitMirrors(pair.east, pair.west)
+    }),
+  )
+
+  test(
+    'a revocation at the new primary deletes the original ACL',
+    diagnosed(async () => {
+      const { east, west } = pair
+      await west.application.consume(ORDERS)
+      await revoke(west, READER)
+      for (const { application } of [east, west])
+        await eventually(() => rejects(application.consume(ORDERS), /Authoriz/), WAIT)
+    }),
+  )
+
+  test(
+    'the drill fails for an ACL that only the former primary has, and prints the command',
+    diagnosed(async () => {
+      const { east, west } = pair
+      const stray = allow('eve', ['TOPIC', ORDERS], 'READ')
+      await east.grant(stray)
+      await eventually(async () => {
+        const { code, output } = await east.attempt('drill')
+        match(output, /^ +kafka-acls .* --remove --force --allow-principal User:eve .* --topic shop.orders$/m)
+        strictEqual(code, 3)
+      }, WAIT)
+      deepStrictEqual(await west.acls('User:eve'), [])
+      await revoke(east, stray)
+      await eventually(async () => doesNotMatch((await east.attempt('drill')).output, /ACCESS_REVOKED/), WAIT)
+    }),
+  )
+
+  test(
+    'a consumer at the standby neither blocks the switch back nor makes its group skip',
+    diagnosed(async () => {
+      const { east, west } = pair
+      await commit(east, 60)
+      await awaitOffset(east, 50)
+      await produce(west, ORDERS, 900)
+      await awaitMirrors(east, west)
+      await commit(east, 800)
+      match((await east.attempt(`${REVERSE} ${FORCED} -o json`)).output, /would skip from 50 to 800/)
+      await eventually(async () => match(await east.run('group list'), /CONFLICT/), WAIT)
+      await commit(west, 150)
+      await whenReady(east, REVERSE, FORCED)
+      await awaitOffset(east, 150)
+      strictEqual((await east.admin.consume(NEW))[0]?.records.length, 100)
+      await rejects(east.application.consume(ORDERS), /Authoriz/)
+    }),
+  )
+
+  test('one command restores an old primary whose applications still run', t =>
+    diagnosed(async () => {
+      const { east, west } = pair
+      const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
+      t.after(() => rm(folder, { recursive: true }))
+      await awaitMirrors(west, east)
+      await west.run(`mirror failover --pattern .* ${FORCED}`)
+      for (const topic of TOPICS) await produce(west, topic, 500)
+      for (const region of [east, west]) await purge(region, EXPIRED)
+      for (const topic of [ORDERS, DENIED, NEW]) await produce(east, topic, 10)
+      await east.grant([['TOPIC', DENIED, 'LITERAL', 'User:*', '*', 'WRITE', 'DENY']])
+      await east.application.produce(PAYMENTS, {
+        records: [{ value: 'open' }],
+        transaction: { id: 'shop', end: 'open' },
+      })
+      const consumer = (op: string, more = {}) => east.admin.call('consumer', { id: 'forgotten', op, ...more })
+      await consumer('open', { properties: { 'group.id': 'forgotten', 'allow.auto.create.topics': 'true' } })
+      await consumer('subscribe', { topics: TOPICS })
+      const acknowledged = produceUntilFenced(east, t.signal)
+
+      t.diagnostic(await east.run(`mirror truncate-and-restore --pattern .* --recopy --export-dir ${folder} ${FORCED}`))
+      for (const topic of [ORDERS, PAYMENTS, DENIED, NEW]) {
+        const [copy, original] = await Promise.all([east, west].map(({ admin }) => admin.consume(topic)))
+        strictEqual(copy?.[0]?.records.length, original?.[0]?.records.length, `the command has not waited for ${topic}`)
+      }
+      await awaitMirrors(east, west)
+      const [file = ''] = globSync(join(folder, `${ORDERS}-*/0/*.log`))
+      const exported: number[] = []
+      for await (const { offset } of (await openExport(file)).committed()) exported.push(offset)
+      ok((await acknowledged).length > 0)
+      deepStrictEqual(
+        (await acknowledged).filter(offset => !exported.includes(offset)),
+        [],
+      )
+      t.diagnostic(`recreated topics: ${east.node.output.match(/deleting an empty topic/g)?.length ?? 0}`)
+      await consumer('close')
+      await whenReady(east, REVERSE, FORCED)
+      await east.application.produce(DENIED, { idempotent: false, records: [{ value: 'back' }] })
+    })())
+})
