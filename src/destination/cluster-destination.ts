@@ -219,8 +219,12 @@ export abstract class ClusterDestination implements ImageSubscriber {
         let topic: NewTopic = { ...request, replicationFactor, assignments: new Map() }
         const assignments = await this.placeTopic(topic)
         if (assignments.size > 0) topic = { ...topic, assignments, partitions: -1, replicationFactor: -1 }
-        await options.vacate?.()
-        return options.validateOnly ? asValidation(await this.validateTopic(topic)) : await this.#createTopic(topic)
+        if (options.validateOnly) return asValidation(await this.validateTopic(topic))
+        const { deleted } = (await options.vacate?.()) ?? {}
+        if (!deleted) return await this.#createTopic(topic)
+        // Clients learn of the deletion as soon as this node does, so the creation must already be on its way.
+        const [, early] = await Promise.all([deleted, this.#createTopic(topic)])
+        return early.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? await this.#createTopic(topic) : early
       }
       const { errorCode, errorMessage, name, topicId } = await outlastThrottle(attempt, options.onThrottled)
       if (errorCode === ErrorCode.NONE) return { ok: true, topic: { name, topicId, partitions: request.partitions } }

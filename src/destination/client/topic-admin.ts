@@ -66,7 +66,7 @@ export class TopicAdmin {
       // The ACLs come first, so that clients can never write to the topic.
       await acls.guard(name)
       await acls.replaceWriteBlock(name)
-      await vacate?.()
+      await (await vacate?.())?.deleted
     } catch (error) {
       const message = messageOf(error)
       const mayExist = term !== this.#term() || (isRepeated && !(error instanceof AclsRefused))

@@ -21,6 +21,7 @@ import type {
 import type { NewTopic } from '../../metadata/controller-port.ts'
 import { isJavaBroker, isLockstepNode, lockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { TopicImage } from '../../metadata/metadata-image.ts'
+import { topicByName } from '../../metadata/metadata-image.ts'
 import {
   firstPlaces,
   type MirrorPlacementWanted,
@@ -266,9 +267,13 @@ export class JoinedDestination extends ClusterDestination implements Destination
    */
   protected override async replicationFactorOf(
     { name, partitions: count, replicationFactor }: Parameters<ClusterDestination['createTopic']>[0],
-    { validateOnly, onThrottled }: CreateTopicOptions,
+    { validateOnly, onThrottled, vacate }: CreateTopicOptions,
   ): Promise<number> {
     if (replicationFactor !== -1) return replicationFactor
+    // The controller validates no name that is taken. A topic that a broker has created has the default factor.
+    const { image } = this.#options.controller
+    const present = vacate && topicByName(image, name)?.partitions[0]
+    if (present) return this.#defaultFactor ?? present.replicas.filter(id => isJavaBroker(image, id)).length
     const validate = smallValidations(count)
     const request = { name, replicationFactor, assignments: new Map(), configs: new Map() }
     const { errorCode, errorMessage } = await outlastThrottle(async () => {

@@ -357,7 +357,7 @@ export class FakeCluster {
     if (beforeCreation) await beforeCreation()
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
-    await vacate?.()
+    await (await vacate?.())?.deleted
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }

@@ -53,10 +53,10 @@ export interface CreateTopicOptions {
    */
   readonly onThrottled?: (throttle: Throttle) => Promise<boolean>
   /**
-   * Deletes the topic that has the name. It runs right before CreateTopics, because a running client can have a broker
-   * create that topic again within milliseconds.
+   * Begins to delete the topic that has the name. Call it right before CreateTopics, because a running client can have
+   * a broker create that topic again within milliseconds.
    */
-  readonly vacate?: (() => Promise<void>) | undefined
+  readonly vacate?: (() => Promise<{ readonly deleted: Promise<void> }>) | undefined
 }
 
 export type CreateTopicResult =

@@ -76,8 +76,11 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
   before(
     diagnosed(async () => {
       pair = await startRegionPair({
-        east: { mode },
-        linkConfigs: { east: SCOPE, west: { ...SCOPE, ...selecting('shop.') } },
+        east: { mode, brokerProperties: { 'auto.create.topics.enable': 'true' } },
+        linkConfigs: {
+          east: SCOPE,
+          west: { ...SCOPE, ...selecting('shop.'), 'auto.create.mirror.topics.interval.ms': '1000' },
+        },
       })
       const { east, west } = pair
       await east.grant([
@@ -169,7 +172,10 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       await consumer('subscribe', { topics: TOPICS })
       const acknowledged = produceUntilFenced(east, t.signal)
 
-      t.diagnostic(await east.run(`mirror truncate-and-restore --pattern .* --recopy --export-dir ${folder} ${FORCED}`))
+      match(
+        await east.run(`mirror truncate-and-restore --pattern .* --recopy --export-dir ${folder} ${FORCED}`),
+        /replaces the DENY WRITE/,
+      )
       for (const topic of [ORDERS, PAYMENTS, DENIED, NEW]) {
         const [copy, original] = await Promise.all([east, west].map(({ admin }) => admin.consume(topic)))
         strictEqual(copy?.[0]?.records.length, original?.[0]?.records.length, `the command has not waited for ${topic}`)

@@ -37,6 +37,7 @@ export interface RegionShape {
   readonly service?: Service
   /** The other cluster's nodes reach the one broker with this latency. */
   readonly roundTripMs?: number
+  readonly brokerProperties?: Properties
   readonly nodeProperties?: Properties
   readonly nodeEnv?: Properties
 }
@@ -214,6 +215,7 @@ async function startParts(opened: Opened, driver: JavaDriver, shape: RegionShape
         ...BROKER_PROPERTIES,
         ...(isLarge && LARGE_CLUSTER),
         ...distant?.properties,
+        ...shape.brokerProperties,
       },
     }),
   )

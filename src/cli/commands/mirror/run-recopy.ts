@@ -67,7 +67,8 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
     for (const name of namesOf(diverged)) fenced.add(name)
     const keep = (results: readonly AlterRow[]): void => {
       for (const row of results) {
-        rows.set(row.mirror_topic_name, row)
+        const ofFence = diverged.find(({ mirror_topic_name: name }) => name === row.mirror_topic_name)?.warnings ?? []
+        rows.set(row.mirror_topic_name, { ...row, warnings: [...ofFence, ...row.warnings] })
         if (!isRefused(row)) fenced.delete(row.mirror_topic_name)
       }
     }

@@ -248,9 +248,11 @@ const actions: Record<MirrorAction, ActionWork> = {
     run: (context, id, plan) =>
       restoreMirror(context, id, { ...plan, replace: found => recordReplacement(context, id, found) }),
     preview: previewRestore,
-    prepare: async ({ destination }, link, { recopy }) => ({
-      report: recopy ? await reportUnsyncedOffsets(destination, link) : row => row,
-    }),
+    prepare: async ({ destination }, link, { recopy }) => {
+      // The operator may just have blocked the producers. If the ACLs cannot be read, each topic reports that.
+      await destination.refreshAcls().catch(() => {})
+      return { report: recopy ? await reportUnsyncedOffsets(destination, link) : row => row }
+    },
     topicsMax: COMPARED_TOPICS_MAX,
     moreTopics: formerSources,
   },

@@ -12,6 +12,7 @@ import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { progressTopicHint } from '../../config/recovery-configs.ts'
 import {
   type CreateTopicFailure,
+  type CreateTopicOptions,
   type DestinationTopic,
   type FenceAcl,
   type FenceKind,
@@ -206,7 +207,7 @@ async function createTopic(
     ...fencing
   }: {
     mayBeOurs: () => boolean
-    vacate: (() => Promise<void>) | undefined
+    vacate: CreateTopicOptions['vacate']
     operatorAcls: readonly FenceAcl[]
     fence: 'standard' | 'forwarding'
   },

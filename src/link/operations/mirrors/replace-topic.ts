@@ -6,7 +6,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
-import type { DestinationTopic } from '../../ports/index.ts'
+import type { CreateTopicOptions, DestinationTopic } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -97,13 +97,13 @@ const endsOf = (
 export async function deletionOfRecreated(
   context: Pick<Context, 'destination' | 'admin' | 'logger'>,
   topic: DestinationTopic,
-): Promise<(() => Promise<void>) | undefined> {
+): Promise<CreateTopicOptions['vacate']> {
   const recordedEnds = await endsOf(context, topic)
   if (recordedEnds.some(end => end > 0)) return undefined
   return async () => {
-    if (!context.destination.topicById(topic.topicId)) return
+    if (!context.destination.topicById(topic.topicId)) return { deleted: Promise.resolve() }
     const presentEnds = await endsOf(context, topic)
     context.logger.warn('deleting an empty topic that has the name of a replaced one', { topic: topic.name })
-    await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
+    return { deleted: takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds }) }
   }
 }

@@ -66,7 +66,9 @@ export async function restoreMirror(
     ),
   )
   void context.reconcile()
-  return resultOf(decided)
+  // The plan under the fence no longer sees the DENY as an operator's.
+  const ofDeny = plan.warnings.filter(({ code }) => code === 'DENY_REPLACED')
+  return resultOf({ ...decided, warnings: [...ofDeny, ...decided.warnings] })
 }
 
 /** What a restore would truncate now. Changes nothing. */
