@@ -71,6 +71,7 @@ const EXEMPT: Record<string, readonly string[]> = {
     'src/source/admin-requests.ts',
   ],
   "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
+  'creates a marker, which no client matches': ['src/link/operations/restore/replace-write-block.ts markAsWriteBlock'],
   'changes only what Lockstep keeps for itself': [
     'src/cli/commands/tail/export-range.ts writeDurably',
     'src/controller/joined/cluster-membership.ts #yieldToDisplacedBroker',

@@ -8,7 +8,7 @@ import { allowed, EffectiveAccess } from '../../comparison/effective-access.ts'
 import { aclResourceTypes, aclText, aclWords, coversName, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import { type DirectionFacts, sideOfAcl } from '../../tasks/acls/acl-direction.ts'
-import { lockstepPrincipals } from '../../tasks/acls/common-acls.ts'
+import { lockstepPrincipals } from '../../tasks/acls/known-acls.ts'
 import { isDeny, isPlaceholder } from '../../tasks/acls/withheld-acls.ts'
 
 const TYPES = ['TOPIC', 'GROUP', 'TRANSACTIONAL_ID', 'CLUSTER'] as const
