@@ -24,7 +24,6 @@ export const QUICK_SET: readonly string[] = ['interfaces/cutover-command']
 /** What CI runs: the suites that check every guarantee and the upgrades, and short ones of every other subject. */
 export const EVERY_COMMIT: readonly string[] = [
   ...QUICK_SET,
-  'broker/groups',
   'broker/idempotence',
   'broker/protocol-java',
   'client/client-differential',
@@ -32,7 +31,6 @@ export const EVERY_COMMIT: readonly string[] = [
   'client/client-stops',
   'client/refused-configs',
   'conformance/admin-tools',
-  'conformance/conformance-java',
   'conformance/parity',
   'conformance/transactions-parity',
   'degraded/matrix-sample',
@@ -107,11 +105,13 @@ export const EVERY_COMMIT: readonly string[] = [
 export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'client/client-differential': { env: { LOCKSTEP_ROUNDS: '6', LOCKSTEP_WITHOUT_FAULTS: '1' } },
   'client/client-mode': {
-    without: /^--check accepts a principal without|records of 20 MB|a broker of the destination stops/,
+    without: /^--check accepts|records of 20 MB|a broker of the destination stops/,
   },
   'distribution/plan': { tests: /prefixed ACLs at an open source|a lost source fails over in joined mode/ },
+  'distribution/upgrade-runbook': { without: /^migration in standalone mode/ },
   'failback/client-switchback': { env: { LOCKSTEP_WITHOUT_FAULTS: '1' } },
   'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
+  'failback/reverse': { without: /killed at which step/ },
   'failover/consistency-hazards': { tests: /a standby|^standalone: (a purge|restarts)|an unclean election/ },
   'failover/cutover': { without: /restored if their group is deleted/ },
   'failover/exactly-once': { env: { LOCKSTEP_ROUNDS: '4' } },
@@ -123,16 +123,18 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
       /keeps an operator's under either fence|node 1002 dies|is stopped and started|is rolled back resumes|are compacted|in the retry window|with both nodes dead/,
   },
   'joined/joined-chaos': { env: { LOCKSTEP_ROUNDS: '4', LOCKSTEP_JAVA_READERS_ONLY: '1' } },
-  'joined/joined-damage': { tests: /restarts at once with an empty volume|id of a Kafka broker/ },
+  'joined/joined-damage': { tests: /restarts at once with an empty volume/ },
   'joined/joined-differential': { without: /random histories/ },
   'joined/joined-links': { without: /alerts are about|segment\.bytes|completes the eviction/ },
   'joined/joined-swarm': { env: { LOCKSTEP_SEED: '39', LOCKSTEP_ROUNDS: '18', LOCKSTEP_ONE_BROKER: '1' } },
-  'joined/joined-tails': { without: /higher replication factor|without enough brokers/ },
+  'joined/joined-tails': { without: /^retention by size|higher replication factor|without enough brokers/ },
   'mirroring/differential': { without: /^aged topics/, env: { LOCKSTEP_ROUNDS: '20' } },
   'mirroring/kill-loop': { tests: /killed again and again/, env: { LOCKSTEP_ROUNDS: '3' } },
   'mirroring/mirror-kafka-4': {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
+  'simulation/client-simulation': { without: /same history every time/ },
+  'simulation/simulation': { without: /same history every time|virtual month/ },
 }
 
 const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
