@@ -4,6 +4,7 @@ import { describeAcls, exactFilter } from '../client/acl-requests.ts'
 import type { BrokerClient } from '../client/broker-client.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
 import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../client/partition-requests.ts'
+import { partitionSizes } from '../client/partition-sizes.ts'
 import type { BrokerPool } from '../client/pool/broker-pool.ts'
 import { perBroker } from '../client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../client/source-error-of.ts'
@@ -19,7 +20,8 @@ const ALTER = 7
 /** A KRaft controller accepts at most 10,000 records per operation. */
 const ACLS_PER_REQUEST = 2000
 
-export function sourceAdmin({ pool, brokers: client, timeout }: KafkaClient): SourceAdmin {
+export function sourceAdmin({ pool, brokers: client, connections, timeout }: KafkaClient): SourceAdmin {
+  const sizeOf = perBroker(connections, partitionSizes)
   const inPortions = (change: typeof createAcls) => async (acls: readonly AclBinding[], signal: AbortSignal) => {
     for (let from = 0; from < acls.length; from += ACLS_PER_REQUEST)
       await timeout.run(stop => change(pool, acls.slice(from, from + ACLS_PER_REQUEST), stop), signal)
@@ -30,6 +32,7 @@ export function sourceAdmin({ pool, brokers: client, timeout }: KafkaClient): So
     deleteAcls: inPortions(deleteAcls),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
+    partitionSize: led => timeout.run(stop => sizeOf(led.leader, led, stop)),
     lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
     unfinishedTransactions: signal => timeout.run(stop => ofAllCoordinators(pool, stop), signal),
     ownUserNames: () => pool.userNames(),

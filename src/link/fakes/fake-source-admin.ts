@@ -61,6 +61,10 @@ export class FakeSourceAdmin implements SourceAdmin {
     return new Map(topics.map(topic => [topic, endsOf(topic)]))
   }
 
+  async partitionSize({ topic, partition }: { readonly topic: string; readonly partition: number }): Promise<number> {
+    return this.#source.topics.get(topic)?.partitions[partition]?.from(0).length ?? 0
+  }
+
   /** The only topic of a producer. One without an entry writes every topic. */
   readonly topicOfProducer = new Map<bigint, string>()
 

@@ -142,6 +142,8 @@ export interface SourceAdmin {
    * acknowledged with acks=1, or will be acknowledged with acks=all, and are not replicated yet.
    */
   logEndOffsets(topics: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, readonly number[]>>
+  /** The bytes on the leader's disk. Needs Describe on the cluster. */
+  partitionSize(led: { readonly topic: string; readonly partition: number; readonly leader: number }): Promise<number>
   /**
    * By producer id, the timestamp of its last record in these topics. Omits producers that are not idempotent, and
    * what the source does not support or permit.

@@ -21,7 +21,7 @@ import type { LinkHealth } from '../state/link-health.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { SyncWrites } from '../state/sync-writes.ts'
 import { AclRefusals } from '../tasks/acls/acl-refusals.ts'
-import { isRefusal, syncAcls } from '../tasks/acls/acl-sync.ts'
+import { isRefusal, type LastRound, syncAcls } from '../tasks/acls/acl-sync.ts'
 import { remoteFences } from '../tasks/acls/remote-fences.ts'
 import { unpublishedFences } from '../tasks/acls/unpublished-fences.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
@@ -267,6 +267,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
 /** ACL sync does not depend on any mirror. It is skipped while the link is paused. */
 function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   const refusals = new AclRefusals(parts)
+  const lastRound: LastRound = { there: new Set(), here: new Set() }
   return async signal => {
     if (link.configs.must('cluster.link.paused')) return []
     const filters = parseAclFilters(link.configs.must('acl.filters'))
@@ -274,7 +275,18 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     if (isOutage(view) && view.contents === undefined) throw view.error
     const { linkId, source, configs, sides, withheldAclChanges: withheldChanges } = link
     const mayBeUnpublishedFence = unpublishedFences(parts, linkId, view)
-    const of = { linkId, source, configs, sides, filters, refusals, withheldChanges, mayBeUnpublishedFence, signal }
+    const of = {
+      linkId,
+      source,
+      configs,
+      sides,
+      filters,
+      refusals,
+      lastRound,
+      withheldChanges,
+      mayBeUnpublishedFence,
+      signal,
+    }
     return await syncAcls({ ...parts, ...of, fencesAtSource: remoteFences(parts.desired, link, view) })
   }
 }

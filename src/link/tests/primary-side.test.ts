@@ -1,8 +1,8 @@
 /** Changes flow only from the primary side, whichever cluster that is. The east is the first primary. */
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
-import { batchAt, linkRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
@@ -258,4 +258,34 @@ test('a half that turns auto-creation off does not apply the selection of its pe
   pair.west.cluster.addTopic('shop.new', 1)
   await pair.sync()
   deepEqual(pair.states('shop.new'), [undefined, undefined])
+})
+
+test('where topics flow both ways, the copy of a revoked ACL does not pass for a new grant', async t => {
+  const manual = { 'acl.sync.ms': '300000' }
+  const pair = await linked(t, { eastHalf: { ...PRIMARY_HALF, ...manual }, westHalf: { ...STANDBY_HALF, ...manual } })
+  const { east, west } = pair
+  await pair.act(west, REVERSE, { selection: { names: ['shop.a'] } })
+  const rounds = async (...sides: PeerCluster[]) => {
+    for (const { engine } of sides) {
+      engine.runTask('twin', 'AclSync')
+      await pair.pass(200)
+    }
+  }
+  for (const before of [[east], [east, west, east]]) {
+    const acl = `ALLOW ann READ GROUP after-${before.length}`
+    createAcls(west, acl)
+    await rounds(...before)
+    deleteAcls(west, acl)
+    await rounds(west, east, west, west)
+    equal(hasAcl(west, acl), false, acl)
+  }
+})
+
+test("the standby accepts a request for a mirror that it has just created for its peer's selection", async t => {
+  const { pair, primary, standby } = await switched(t, 1)
+  primary.cluster.addTopic('shop.new', 1)
+  await pair.sync()
+  await standby.engine.createMirror('twin', mirrorRequest('shop.new'))
+  const configs = new Map([['min.insync.replicas', '2']])
+  await rejects(standby.engine.createMirror('twin', { ...mirrorRequest('shop.new'), configs }), /exists/)
 })

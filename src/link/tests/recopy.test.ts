@@ -256,6 +256,27 @@ test("history that the topic's retention has expired needs no export, but strand
     equal(await kindsWith(policy, retentionMs), 'history,stranded,history,stranded')
 })
 
+test('history has expired by size only where the new primary is known to fill the limit', async t => {
+  const fixture = await failedOver(t)
+  const { east, west } = fixture
+  west.write('orders', batchAt(5, 1000), 1)
+  for (const log of west.cluster.topicNamed('orders')?.logs ?? []) log.logStartOffset = 2
+  east.cluster.alterConfigs(
+    idOf(fixture) ?? ZERO_UUID,
+    new Map([
+      ['cleanup.policy', 'delete'],
+      ['retention.bytes', '2000'],
+    ]),
+  )
+  const withHistory = async () => {
+    const row = await restore(fixture, { recopy: true, validateOnly: true })
+    return row?.recopy?.ranges.flatMap(({ kind, partition }) => (kind === 'history' ? partition : []))
+  }
+  deepEqual(await withHistory(), [0])
+  t.mock.method(west.asSource.admin, 'partitionSize', () => Promise.reject(new Error('denied')))
+  deepEqual(await withHistory(), [0, 1])
+})
+
 for (const isOnBoth of [false, true])
   test(`a restore ${isOnBoth ? 'keeps a DENY WRITE of both clusters' : "replaces the old primary's DENY WRITE"}`, async t => {
     const fixture = await failedOver(t, 0)

@@ -10,6 +10,8 @@ import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/eng
 import { syncingSchemas } from '../fakes/fake-registries.ts'
 import { mirroring } from '../fakes/groups-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
+import type { Side } from '../remote/status/primary-sides.ts'
+import type { LinkStatus } from '../remote/status/status-records.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { SubjectRules } from '../tasks/schemas/subject-rules.ts'
 
@@ -294,4 +296,16 @@ test('a bidirectional link follows the direction of each topic', () => {
   for (const state of ['STOPPED', 'PENDING_MIRROR', 'PENDING_SETUP_FOR_RESTORE'] as const)
     deepEqual(syncedIn(state), [])
   for (const state of ['ACTIVE', 'PAUSED', 'PENDING_RESTORE'] as const) deepEqual(syncedIn(state), ['orders-value'])
+})
+
+test('a subject without a topic flows only from the primary of a bidirectional link', () => {
+  const filters = JSON.stringify({ subjectFilters: [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }] })
+  const properties = { ...syncingSchemas, 'link.mode': 'BIDIRECTIONAL', 'schema.sync.subject.filters': filters }
+  const isSynced = (ofLink: Side, peer?: LinkStatus) => {
+    const facts = { isEnding: false, sides: () => ({ ofLink, peer }) }
+    const rules = new SubjectRules(new LinkConfigs(new Map(Object.entries(properties))), [], facts)
+    return rules.isSelected('com.example.Order') && !rules.isReleased('com.example.Order')
+  }
+  const peer = {} as LinkStatus
+  deepEqual([isSynced('remote', peer), isSynced('local', peer), isSynced('none')], [true, false, false])
 })

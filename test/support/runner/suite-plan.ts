@@ -42,6 +42,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'distribution/upgrade-runbook',
   'failback/client-switchback',
   'failback/joined-restore',
+  'failback/primary-side',
   'failback/restore',
   'failback/restore-deleted',
   'failback/reverse',

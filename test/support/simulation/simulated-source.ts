@@ -171,6 +171,7 @@ class SimulatedSourceCluster implements SourceCluster {
       const endsOf = (topic: string) => this.#topic(topic).partitions.map(({ logEndOffset }) => logEndOffset)
       return new Map(topics.map(topic => [topic, endsOf(topic)]))
     },
+    partitionSize: async () => 0,
     lastTimestamps: async () => new Map(),
     unfinishedTransactions: async () => [],
     ownUserNames: async () => [],

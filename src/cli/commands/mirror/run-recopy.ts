@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AlterMirrorsOptions } from '../../../admin/admin-client.ts'
+import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import type { TopicSelection } from '../../../admin/topic-selection.ts'
 import { listed } from '../../../core/listed.ts'
@@ -61,9 +62,11 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
   const fenced = new Set(namesOf(chosen.filter(row => row.recopy)))
   let files: ExportedFile[] = []
   try {
-    const { diverged = [], others = [] } = Object.groupBy(await fence(context, recopy, namesOf(chosen)), row =>
-      row.recopy ? 'diverged' : 'others',
-    )
+    const planned = await fence(context, recopy, namesOf(chosen)).catch(error => {
+      if (error instanceof RestFailure && error.message.includes('"await_export"')) return unfenced(recopy, chosen)
+      throw error
+    })
+    const { diverged = [], others = [] } = Object.groupBy(planned, row => (row.recopy ? 'diverged' : 'others'))
     for (const name of namesOf(diverged)) fenced.add(name)
     const keep = (results: readonly AlterRow[]): void => {
       for (const row of results) {
@@ -115,6 +118,13 @@ async function fence(
     await delay(RETRY_MS)
   }
   return [...rows.values()]
+}
+
+/** A node of 0.5.0 cannot fence a topic for its export. It refuses to replace a topic that has grown since the preview. */
+async function unfenced({ request, timeoutMs }: Recopy, preview: readonly AlterRow[]): Promise<AlterRow[]> {
+  const resuming = namesOf(preview.filter(row => !row.recopy))
+  const resumed = resuming.length > 0 ? await request({ retryTimeoutMs: timeoutMs }, resuming) : []
+  return [...preview.filter(row => row.recopy), ...resumed]
 }
 
 interface Wave {

@@ -1,38 +1,9 @@
-/** Estimates the bytes of a mirror that retention will delete once it has stopped. */
-import { checked } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { perBroker, type SharedApi } from '../../../client/shared-requests.ts'
+import { type LedPartition, partitionSizes } from '../../../client/partition-sizes.ts'
+import { perBroker } from '../../../client/shared-requests.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { bytesAtRisk, type RetentionLimits } from '../../../core/retention-limits.ts'
 import type { ReadableLog } from '../../../link/ports/index.ts'
-import { DescribeLogDirsApi } from '../../../protocol/messages/35-describe-log-dirs.ts'
-
-interface LedPartition {
-  readonly topic: string
-  readonly partition: number
-  readonly leader: number
-}
-
-/** Needs Describe on the cluster. */
-const partitionSizes: SharedApi<LedPartition, number> = {
-  keyOf: ({ topic, partition }) => `${topic}-${partition}`,
-  async send(connection, items) {
-    const topics = [...Map.groupBy(items, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
-      topic,
-      partitions: ofTopic.map(({ partition }) => partition),
-    }))
-    const { response } = await connection.send(DescribeLogDirsApi, { topics })
-    const sizes = new Map<string, number>()
-    for (const { name, partitions } of checked('DescribeLogDirs', response).results.flatMap(result => result.topics))
-      for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
-        if (!isFutureKey) sizes.set(`${name}-${partitionIndex}`, Number(partitionSize))
-    return ({ topic, partition }) => {
-      const size = sizes.get(`${topic}-${partition}`)
-      if (size === undefined) throw new Error(`the leader of ${topic}-${partition} did not report its size`)
-      return size
-    }
-  },
-}
 
 export function retentionRisks(
   client: KafkaClient,

@@ -6,12 +6,13 @@
 
 import { mapAll } from '../../../core/bounded-work.ts'
 import type { Clock } from '../../../core/clock.ts'
+import type { RetentionLimits } from '../../../core/retention-limits.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
 import { tailFrom } from '../../mirror/partition/divergent-tail.ts'
-import type { ReadableLog, SourceCluster } from '../../ports/index.ts'
+import type { ReadableLog, SourceCluster, SourceTopic } from '../../ports/index.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 
 export interface ComparedPartition extends TruncationRecord {
@@ -23,9 +24,10 @@ export interface ComparedPartition extends TruncationRecord {
 export interface RecopySubject {
   readonly topic: string
   readonly topicId: Uuid
-  readonly source: Pick<SourceCluster, 'readBatches'>
-  /** The topic's own `retention.ms`, or -1 if it deletes no records by age. */
-  readonly retentionMs: number
+  readonly source: Pick<SourceCluster, 'readBatches' | 'admin'>
+  readonly sourceTopic: SourceTopic
+  /** The topic's own limits. They are -1 if its cleanup policy deletes nothing. */
+  readonly retention: RetentionLimits
   /** The link's rate limit, if it has one. */
   readonly bytesPerSecondMax: number | undefined
   readonly clock: Clock
@@ -45,7 +47,7 @@ export async function planRecopy(
 
 /** A broker deletes only whole segments, so a log keeps expired records for a while. Each batch must prove its age. */
 async function firstUnexpired(
-  { retentionMs, clock }: RecopySubject,
+  { retention: { retentionMs }, clock }: RecopySubject,
   log: ReadableLog,
   { from, to }: Record<'from' | 'to', number>,
 ): Promise<number> {
@@ -59,13 +61,25 @@ async function firstUnexpired(
   return offset
 }
 
+/** True if the remote log is known to fill `retention.bytes` by itself, so that all earlier records have expired. */
+async function isRemoteFull(
+  { topic, source, sourceTopic, retention }: RecopySubject,
+  partition: number,
+): Promise<boolean> {
+  const leader = sourceTopic.partitions[partition]?.leader
+  if (!(retention.retentionBytes >= 0) || leader === undefined) return false
+  const bytes = await source.admin.partitionSize({ topic, partition, leader }).catch(() => undefined)
+  return bytes !== undefined && bytes >= retention.retentionBytes
+}
+
 /** What the deletion of the topic removes, and the remote cluster does not have. Stranded records never expire. */
 async function rangesOf(
   subject: RecopySubject,
   { partition, log, logStartOffset, offset, endOffset, messages, remote }: ComparedPartition,
 ): Promise<RecopyView['ranges']> {
   const toOffset = Math.min(offset, remote.earliest)
-  const fromOffset = await firstUnexpired(subject, log, { from: logStartOffset, to: toOffset })
+  const isExpired = logStartOffset < toOffset && (await isRemoteFull(subject, partition))
+  const fromOffset = isExpired ? toOffset : await firstUnexpired(subject, log, { from: logStartOffset, to: toOffset })
   return [
     ...(fromOffset < toOffset ? [{ partition, kind: 'history', fromOffset, toOffset } as const] : []),
     ...(messages > 0 ? [{ partition, kind: 'stranded', fromOffset: offset, toOffset: endOffset } as const] : []),

@@ -160,9 +160,11 @@ export async function planRestore(
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
     const configOf = (key: string) => context.topicConfigs.of(topic.topicId, key)?.value
-    const retentionMs = configOf('cleanup.policy')?.includes('delete') ? Number(configOf('retention.ms') ?? -1) : -1
+    const limitOf = (key: string): number =>
+      configOf('cleanup.policy')?.includes('delete') ? Number(configOf(key) ?? -1) : -1
     const subject = {
-      retentionMs,
+      retention: { retentionMs: limitOf('retention.ms'), retentionBytes: limitOf('retention.bytes') },
+      sourceTopic,
       topic: name,
       topicId: topic.topicId,
       source,

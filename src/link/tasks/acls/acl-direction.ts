@@ -34,7 +34,10 @@ export const isPeers = ({ before, sides }: DirectionFacts, acl: AclBinding): boo
  * The peer of a bidirectional link copies this cluster's ACLs, so an entry that only the peer has may be the copy of a
  * revoked one. The source of a one-way link has no such copies, and its new entries still arrive after a stop.
  */
-export function aclDirection({ before, sides, wasCommon }: DirectionFacts): AclDirection {
+export function aclDirection(
+  { before, sides, wasCommon }: DirectionFacts,
+  isNew: (acl: AclBinding) => boolean,
+): AclDirection {
   return (change, acl) => {
     const side = sideOfAcl(sides, acl)
     const withheld = (reason: string): WithheldChange => {
@@ -42,12 +45,15 @@ export function aclDirection({ before, sides, wasCommon }: DirectionFacts): AclD
       return { change, acl, topic, reason }
     }
     if (sides.peer && (side === 'local' || sideOfAcl(before, acl) === 'local'))
-      return { change, acl, topic: '', reason: 'This cluster is its primary.', isOfStandby: true }
+      return { change, acl, topic: '', reason: 'This cluster is its primary.', isUnlisted: true }
     const isRemote = side === 'remote' && sideOfAcl(before, acl) !== 'both'
     if (change === 'DELETE' || isRemote || (side === 'none' && !sides.peer)) return undefined
     if (wasCommon(acl)) return withheld('It was deleted on this cluster, and the source is not its only primary.')
     if (sides.peer && !isDeny(acl) && topicsOf(sides, acl).length > 0)
       return withheld('Each cluster is the primary of some of its topics. Create or delete it on both clusters.')
+    // The peer must see its own entry before the copy exists. After a revocation, it would take the copy for a new grant.
+    if (sides.peer && side === 'both' && !isDeny(acl) && isNew(acl))
+      return { ...withheld('It waits for the next round.'), isUnlisted: true }
     return undefined
   }
 }

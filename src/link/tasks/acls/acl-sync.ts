@@ -15,7 +15,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { aclDirection, type DirectionFacts, isPeers } from './acl-direction.ts'
+import { aclDirection, type DirectionFacts, isPeers, sideOfAcl } from './acl-direction.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { aclsInScope } from './acl-scope.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
@@ -32,6 +32,9 @@ import {
   withheldDeletions,
 } from './withheld-changes.ts'
 
+/** The entries that each cluster had in the previous round, as `aclText`. */
+export type LastRound = Record<'there' | 'here', ReadonlySet<string>>
+
 export interface AclSyncParts
   extends Pick<
     EngineParts,
@@ -47,6 +50,7 @@ export interface AclSyncParts
   readonly mayBeUnpublishedFence: (acl: AclBinding) => boolean
   /** Kept from round to round. */
   readonly refusals: AclRefusals
+  readonly lastRound: LastRound
   readonly withheldChanges: WithheldChanges
   readonly signal: AbortSignal
 }
@@ -67,15 +71,22 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const unfenced = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource)
   const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
   const present = new Set(here.acls.map(aclText))
+  const last = { ...parts.lastRound }
+  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: present })
   await recordCommon(
     parts,
-    unfenced.filter(acl => present.has(aclText(acl)) && isInScope(acl) && isOriginal(parts, acl)),
+    unfenced.filter(
+      acl =>
+        (present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')) &&
+        isInScope(acl) &&
+        isOriginal(parts, acl),
+    ),
   )
   await followDeletions(parts, facts, { there: there.acls, here: here.acls })
   return await reconcile(parts, {
     atSource: unfenced.filter(acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl)),
     present,
-    direction: aclDirection({ ...facts, sides: parts.sides() }),
+    direction: aclDirection({ ...facts, sides: parts.sides() }, acl => !last.there.has(aclText(acl))),
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
@@ -180,7 +191,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   await deleteSurplus(parts, surplus)
   reportWithheld(
     parts,
-    [...creations, ...deletions].filter(({ isOfStandby }) => !isOfStandby),
+    [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
   )
 
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]

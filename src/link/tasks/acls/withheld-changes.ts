@@ -14,8 +14,8 @@ export interface WithheldChange {
   /** One of the writable topics that the change is withheld for. */
   readonly topic: string
   readonly reason: string
-  /** The standby differs from this cluster. That is not listed, because the change is not to be applied here. */
-  readonly isOfStandby?: true
+  /** The operator need not apply the change here, for example because it is the standby that differs. */
+  readonly isUnlisted?: true
 }
 
 /** Returns the change if it does not come from the entry's primary side. */
