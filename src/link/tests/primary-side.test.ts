@@ -289,3 +289,38 @@ test("the standby accepts a request for a mirror that it has just created for it
   const configs = new Map([['min.insync.replicas', '2']])
   await rejects(standby.engine.createMirror('twin', { ...mirrorRequest('shop.new'), configs }), /exists/)
 })
+
+test("ACLs that resemble a fence's or the nodes' follow the primary too", async t => {
+  const pair = await linked(t)
+  const acls = ['ALLOW * READ TOPIC shop.a', 'DENY eve WRITE TOPIC shop.a', 'ALLOW drill READ TOPIC shop.b']
+  createAcls(pair.east, ...acls, 'ALLOW drill ALL TOPIC __lockstep-drill-*')
+  await pair.act(pair.west, REVERSE)
+  deleteAcls(pair.west, ...acls)
+  await pair.sync()
+  for (const acl of acls) deepEqual(pair.has(acl), [false, false], acl)
+})
+
+test('a revoked ACL that also covers a topic outside the link stays at the former primary, and is reported', async t => {
+  const pair = await linked(t)
+  const wide = 'ALLOW dee READ TOPIC *'
+  pair.east.cluster.addTopic('payroll', 1)
+  createAcls(pair.east, wide)
+  await pair.act(pair.west, REVERSE)
+  deleteAcls(pair.west, wide)
+  await pair.sync()
+  deepEqual(pair.has(wide), [true, false])
+  match(await pair.warnings(pair.east, 'ACCESS_REVOKED'), /User:dee/)
+})
+
+test('an ACL that the peer has never copied does not count as revoked', async t => {
+  const { pair } = await switched(t, 1)
+  createAcls(pair.east, 'ALLOW monitor DESCRIBE GROUP *')
+  equal(await pair.warnings(pair.east, 'ACCESS_REVOKED'), '')
+  await pair.act(pair.east, REVERSE)
+  createAcls(pair.west, 'ALLOW analyst READ TOPIC shop.a')
+  equal(await pair.warnings(pair.west, 'ACCESS_REVOKED'), '')
+
+  const unsynced = await linked(t, { eastHalf: {}, westHalf: selecting('shop.') })
+  await unsynced.act(unsynced.west, REVERSE)
+  equal(await unsynced.warnings(unsynced.east, 'ACCESS_REVOKED'), '')
+})

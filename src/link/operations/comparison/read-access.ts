@@ -114,6 +114,7 @@ export async function accessFindings(
     ],
     users: compareUnmoved(comparison),
     revoked: revokedAccess(comparison, {
+      configs,
       sides: runtime.sides(),
       wasCommon: acl => wasCommonAcl({ ...context, linkId }, acl),
     }),

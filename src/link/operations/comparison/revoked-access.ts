@@ -5,28 +5,49 @@ import { listed } from '../../../core/listed.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { AccessComparison } from '../../comparison/compare-access.ts'
 import { allowed, EffectiveAccess } from '../../comparison/effective-access.ts'
+import { isAclSelected, parseAclFilters } from '../../config/acl-filters.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
 import { aclResourceTypes, aclText, aclWords, coversName, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import { type DirectionFacts, sideOfAcl } from '../../tasks/acls/acl-direction.ts'
+import { aclsInScope } from '../../tasks/acls/acl-scope.ts'
 import { lockstepPrincipals } from '../../tasks/acls/known-acls.ts'
 import { isDeny, isPlaceholder } from '../../tasks/acls/withheld-acls.ts'
 
 const TYPES = ['TOPIC', 'GROUP', 'TRANSACTIONAL_ID', 'CLUSTER'] as const
 const COMMANDS_MAX = 100
 
+interface LinkFacts extends Omit<DirectionFacts, 'before'> {
+  readonly configs: LinkConfigs
+}
+
 /**
- * A former primary may not have seen an entry on both clusters, for example if its half of the link syncs no ACLs.
- * Every permission on the compared resources that only it grants therefore counts as revoked.
+ * The ACLs of this cluster that the peer has presumably copied, although this half has no record of that. Such a half
+ * syncs no ACLs, or is that of the first primary, whose nodes need not have run before the failover.
  */
+function presumedCopied(acls: readonly AclBinding[], { sides, configs }: LinkFacts): ReadonlySet<AclBinding> {
+  const text = sides.peer?.aclFilters
+  const mayLackRecords = !configs.must('acl.sync.enable') || sides.peerSelection.length > 0
+  if (!sides.isFormerPrimary || !mayLackRecords || text === undefined) return new Set()
+  const filters = parseAclFilters(text)
+  // The peer's link is among the users that have access to the cluster, and it leaves out its own ACLs.
+  const users = acls
+    .filter(acl => aclResourceTypes[acl.resourceType] === 'CLUSTER')
+    .map(({ principal }) => principal.replace(/^User:/, ''))
+  const inScope = aclsInScope(acls, { configs, users, mirrored: sides.topics.map(({ name }) => name) })
+  return new Set(inScope.values().filter(acl => isAclSelected(filters, acl)))
+}
+
 export function revokedAccess(
   { source, destination, resources }: Pick<AccessComparison, 'source' | 'destination' | 'resources'>,
-  { sides, wasCommon }: Omit<DirectionFacts, 'before'>,
+  link: LinkFacts,
 ): Finding[] {
   if (source.rules.kind !== 'acls' || destination.rules.kind !== 'acls') return []
   const [there, here] = [new EffectiveAccess(source.rules), new EffectiveAccess(destination.rules)]
   const atSource = new Set(source.rules.acls.map(aclText))
   const own = lockstepPrincipals(destination.rules.acls)
-  const { isFormerPrimary } = sides
+  const { sides, wasCommon } = link
+  const copied = presumedCopied(destination.rules.acls, link)
 
   const isRevoked = (acl: AclBinding): boolean => {
     const type = TYPES.find(name => name === aclResourceTypes[acl.resourceType])
@@ -44,7 +65,7 @@ export function revokedAccess(
 
   const revoked = destination.rules.acls
     .filter(acl => !isDeny(acl) && !isPlaceholder(acl) && !own.has(acl.principal) && !atSource.has(aclText(acl)))
-    .filter(acl => (isFormerPrimary || wasCommon(acl)) && isRevoked(acl))
+    .filter(acl => (copied.has(acl) || wasCommon(acl)) && isRevoked(acl))
   if (revoked.length === 0) return []
   const message =
     `A failover would give back permissions that the source does not grant: ${listed(revoked.map(formatAcl), 3)}. ` +

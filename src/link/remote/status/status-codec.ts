@@ -60,6 +60,7 @@ const linkTable = message({
     isPaused: bool({ tag: 1 }),
     problem: optionalString({ tag: 2 }),
     topicFilters: optionalString({ tag: 3 }),
+    aclFilters: optionalString({ tag: 4 }),
   },
 })
 

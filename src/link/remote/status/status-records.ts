@@ -25,6 +25,8 @@ export interface LinkStatus {
   readonly groupFilters: string | undefined
   /** The filters with which a bidirectional link without a prefix creates mirrors. Undefined if it creates none. */
   readonly topicFilters?: string | undefined
+  /** The `acl.filters` of a bidirectional link that syncs ACLs. */
+  readonly aclFilters?: string | undefined
   /** `cluster.link.paused`. */
   readonly isPaused: boolean
   /** The error of the link's PeerCheck task. Undefined if there is none, or if it is not published. */

@@ -71,6 +71,10 @@ const selectedTopics = ({ mode, configs }: LinkRecord): string | undefined =>
     ? configs.get('auto.create.mirror.topics.filters')
     : undefined
 
+/** Published so that the peer knows which of its ACLs this cluster has copied. */
+const syncedAcls = ({ mode, configs }: LinkRecord): string | undefined =>
+  mode === 'BIDIRECTIONAL' && configs.get('acl.sync.enable') === 'true' ? configs.get('acl.filters') : undefined
+
 interface OfLink {
   readonly link: LinkRecord
   readonly problem: string | undefined
@@ -205,6 +209,6 @@ const areEqual = (a: readonly PublishedConfig[], b: readonly PublishedConfig[]):
 function linkStatus(link: LinkRecord, problem: string | undefined): LinkStatus {
   const { linkId, name, mode, remoteClusterId, createdTimeMs, configs } = link
   const isPaused = new LinkConfigs(configs).must('cluster.link.paused')
-  const [groupFilters, topicFilters] = [syncedGroups(link), selectedTopics(link)]
-  return { linkId, name, mode, remoteClusterId, createdTimeMs, groupFilters, topicFilters, isPaused, problem }
+  const filters = { groupFilters: syncedGroups(link), topicFilters: selectedTopics(link), aclFilters: syncedAcls(link) }
+  return { linkId, name, mode, remoteClusterId, createdTimeMs, ...filters, isPaused, problem }
 }

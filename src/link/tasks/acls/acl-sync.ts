@@ -5,7 +5,9 @@ import { coveredBy } from '../../../core/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { aclText, formatAcl } from '../../ports/acl-names.ts'
+import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
+import { isNeverMirrored } from '../../config/topic-rules.ts'
+import { aclResourceTypes, aclText, coversName, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
@@ -73,14 +75,14 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const present = new Set(here.acls.map(aclText))
   const last = { ...parts.lastRound }
   Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: present })
+  const isHere = (acl: AclBinding): boolean =>
+    present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')
+  // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
+  const mayBeFence = (acl: AclBinding): boolean =>
+    (isDeny(acl) || acl.principal === 'User:*') && parts.mayBeUnpublishedFence(acl)
   await recordCommon(
     parts,
-    unfenced.filter(
-      acl =>
-        (present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')) &&
-        isInScope(acl) &&
-        isOriginal(parts, acl),
-    ),
+    unfenced.filter(acl => isHere(acl) && isInScope(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
   )
   await followDeletions(parts, facts, { there: there.acls, here: here.acls })
   return await reconcile(parts, {
@@ -95,8 +97,9 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
 }
 
 /** True for a selected entry that neither the link nor, as far as its shape shows, a write fence has created. */
-function isOriginal({ desired, linkId, filters }: AclSyncParts, acl: AclBinding): boolean {
-  const mayBeFence = (isDeny(acl) || acl.principal === 'User:*') && hasFenceShape(acl, true)
+function isOriginal({ desired, destination, linkId, filters }: AclSyncParts, acl: AclBinding): boolean {
+  // Only a fence with `forwarding` has entries among this cluster's ACLs.
+  const mayBeFence = destination.fence?.forwarding !== undefined && hasFenceShape(acl, false)
   return !mayBeFence && isAclSelected(filters, acl) && !desired.ownsAcl(linkId, acl)
 }
 
@@ -114,10 +117,21 @@ async function followDeletions(
   const onNeither = without(deleted, here)
   await forgetCommon(parts, onNeither)
   const spared = lockstepPrincipals(here)
+  const unlinked = unlinkedTopics(parts, facts.sides)
+  const governsOthers = (acl: AclBinding): boolean =>
+    aclResourceTypes[acl.resourceType] === 'TOPIC' && unlinked.some(topic => coversName(acl, topic))
   const revoked = without(deleted, onNeither).filter(
-    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal),
+    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal) && !governsOthers(acl),
   )
   for (const portion of portions(revoked)) await own(parts, portion)
+}
+
+/** This cluster stays the primary of these topics, so the link leaves their ACLs to the operator. */
+function unlinkedTopics({ destination, configs }: AclSyncParts, sides: PrimarySides): string[] {
+  const own = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
+  const isLinked = (name: string): boolean =>
+    sides.topic(name) !== undefined || isSelected(own, name) || isSelected(sides.peerSelection, name)
+  return destination.topicNames().filter(name => !isNeverMirrored(name) && !isLinked(name))
 }
 
 /** An entry that the link owns stays in scope, so that a narrower selection revokes nothing. */

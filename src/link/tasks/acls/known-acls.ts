@@ -8,6 +8,7 @@ import type { AclBinding } from '../../ports/index.ts'
 import { commonAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { commonAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { isDeny } from './withheld-acls.ts'
 
 interface Parts extends Pick<EngineParts, 'desired' | 'linkChanges'> {
   readonly linkId: Uuid
@@ -47,6 +48,6 @@ export async function forgetCommon({ linkChanges, linkId }: Parts, acls: readonl
 export const lockstepPrincipals = (acls: readonly AclBinding[]): Set<string> =>
   new Set(
     acls
-      .filter(({ resourceName, principal }) => resourceName.startsWith('__lockstep') && principal !== 'User:*')
+      .filter(acl => /^__lockstep(_|_status)?$/.test(acl.resourceName) && acl.principal !== 'User:*' && !isDeny(acl))
       .map(({ principal }) => principal),
   )
