@@ -213,7 +213,7 @@ test('an export that fails, is damaged or is interrupted leaves the topic, and n
   }
   await withDisk(() => {
     throw new Error('ENOSPC: no space left on device')
-  }, /no topic was deleted: ENOSPC/)
+  }, /were not deleted: ENOSPC/)
   await withDisk(() => Buffer.alloc(0), /ends at offset 3, but the range ends at 7/)
   await withDisk(bytes => Buffer.from(bytes).fill(1, 70, 71), /CRC/)
   await withDisk(bytes => Buffer.from(bytes).fill(1, 12, 13), /differs from what was written/)
@@ -227,7 +227,7 @@ test('an export that fails, is damaged or is interrupted leaves the topic, and n
   during(() => stop.abort())
   await expectFailure(
     recopy([], { interruptible: work => work(stop.signal) }),
-    /interrupted\. No topic was deleted/,
+    /interrupted\. Its topics were not deleted/,
     130,
   )
 
@@ -270,7 +270,8 @@ test('with --wait, the next topic is deleted only when the last one is copied', 
     void fixture.pass(1000)
     return listMirrors.apply(east.engine, request)
   })
-  const { code, err } = await recopy(['--wait'])
+  const { code, err } = await recopy(['--pattern', '.*', '--wait'])
+  match(err, /payments: \[#{20}] 100% copied.*Wrote and checked/s)
   match(err, /orders: \[#{20}] 100% copied/)
   deepEqual([code, east.contents('orders')], [0, west.contents('orders')])
 })

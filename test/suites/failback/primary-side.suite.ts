@@ -174,7 +174,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
 
       match(
         await east.run(`mirror truncate-and-restore --pattern .* --recopy --export-dir ${folder} ${FORCED}`),
-        /replaces the DENY WRITE/,
+        /replaces the DENY\sWRITE/,
       )
       for (const topic of [ORDERS, PAYMENTS, DENIED, NEW]) {
         const [copy, original] = await Promise.all([east, west].map(({ admin }) => admin.consume(topic)))

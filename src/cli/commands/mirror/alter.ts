@@ -81,9 +81,9 @@ async function confirmAction(
   action: MirrorAction,
   options: Options,
   dryRun: () => Promise<AlterRow[]>,
-): Promise<void> {
+): Promise<boolean> {
   const prompt = PROMPTS[action]
-  if (!prompt || options.force || !context.terminal.interactive) return
+  if (!prompt || options.force || !context.terminal.interactive) return false
   const preview = accepted(await dryRun()).map(withoutSetWarnings)
   const sets = setOutcomes(preview, Date.now()).map(({ full }) => full)
   const warnings = new Set([
@@ -94,6 +94,7 @@ async function confirmAction(
   const impact = prompt(preview, options).filter(Boolean).join(' ')
   const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')
   if (preview.length > 0) await confirm(context, false, async () => question)
+  return preview.length > 0
 }
 
 function printNextStep({ format, terminal }: CommandContext, hasWaited: boolean): void {

@@ -61,7 +61,7 @@ const restore: Prompt = (rows, options) => {
 
 const recopy: Prompt = (rows, { link }) => [
   `After the export, ${counted(rows.length, 'topic')} will be deleted on this cluster and copied again by link "${link}".`,
-  'Producers on this cluster are stopped first, and their open transactions are aborted.',
+  'Producers on this cluster are fenced first.',
   'The other cluster has the only complete copy until the mirroring has caught up.',
 ]
 

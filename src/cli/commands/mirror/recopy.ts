@@ -95,24 +95,23 @@ export async function checkExportDirectory({ exportDir = '' }: RecopyOptions): P
 export async function exportRecopies(
   context: CommandContext,
   rows: readonly AlterRow[],
-  { link, exportDir = '' }: RecopyOptions,
+  { link, exportDir = '', timeMs, signal }: RecopyOptions & { readonly timeMs: number; readonly signal: AbortSignal },
 ): Promise<ExportedFile[]> {
   const files: ExportedFile[] = []
-  const timeMs = Date.now()
-  await context.terminal.interruptible(async signal => {
-    try {
-      for (const row of replacedOf(rows))
-        for (const [kind, ranges] of Map.groupBy(row.ranges, range => range.kind)) {
-          // Consumers have read the history long ago, so a pattern for the stranded records must not select it.
-          const parent = kind === 'history' ? join(exportDir, 'history') : exportDir
-          files.push(...(await exportTopic(context, { ...row, ranges }, { link, parent, timeMs, signal })))
-        }
-      signal.throwIfAborted()
-    } catch (cause) {
-      if (signal.aborted) throw new Interrupted('The export was interrupted. No topic was deleted.')
-      throw new Error(`the export to ${exportDir} has failed, and no topic was deleted: ${messageOf(cause)}`, { cause })
-    }
-  })
+  try {
+    for (const row of replacedOf(rows))
+      for (const [kind, ranges] of Map.groupBy(row.ranges, range => range.kind)) {
+        // Consumers have read the history long ago, so a pattern for the stranded records must not select it.
+        const parent = kind === 'history' ? join(exportDir, 'history') : exportDir
+        files.push(...(await exportTopic(context, { ...row, ranges }, { link, parent, timeMs, signal })))
+      }
+    signal.throwIfAborted()
+  } catch (cause) {
+    if (signal.aborted) throw new Interrupted('The export was interrupted. Its topics were not deleted.')
+    throw new Error(`the export to ${exportDir} has failed, so its topics were not deleted: ${messageOf(cause)}`, {
+      cause,
+    })
+  }
   printFiles(context, files)
   return files
 }

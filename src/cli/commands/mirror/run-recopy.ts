@@ -31,7 +31,8 @@ export type Request = (more: AlterMirrorsOptions, selection?: TopicSelection) =>
 
 export interface Recopy extends RecopyOptions {
   readonly request: Request
-  readonly confirm: (preview: readonly AlterRow[]) => Promise<void>
+  /** Resolves to true if it has shown a prompt. */
+  readonly confirm: (preview: readonly AlterRow[]) => Promise<boolean>
   /** Undefined without `--wait`. The command then returns as soon as all replacements are recorded. */
   readonly timeoutMs: number | undefined
   readonly includePartitions?: boolean | undefined
@@ -42,82 +43,164 @@ const FENCE_MS = 90_000
 const RETRY_MS = 1000
 /** The error code of a row whose action was interrupted, or is waiting for a transaction. */
 const UNAVAILABLE = 50003
+const BAD_REQUEST = 400
 
 const namesOf = (rows: readonly AlterRow[]): string[] => rows.map(row => row.mirror_topic_name)
 const accepted = (rows: readonly AlterRow[]): AlterRow[] => rows.filter(row => !isRefused(row))
 
+const isUnfinished = (row: AlterRow): boolean =>
+  row.error_code === UNAVAILABLE && row.error_name !== 'SOURCE_NOT_AVAILABLE'
+
 /** Throws PartlyFailed if some topics were refused, and an Error if all were. */
 export async function runRecopy(context: CommandContext, recopy: Recopy): Promise<void> {
-  const { request, link, timeoutMs } = recopy
-  const preview = await request({ validateOnly: true })
-  printRecopies(context, preview)
-  // A topic whose history needs consent holds up no other.
-  const history = historyRefusal(preview, recopy)
-  const chosen = accepted(preview).filter(row => historyRefusal([row], recopy) === undefined)
+  const dryRun = await recopy.request({ validateOnly: true })
+  printRecopies(context, dryRun)
+  const preview = dryRun.map(row => refusedForHistory(row, recopy))
+  const history = historyRefusal(dryRun, recopy)
+  const chosen = accepted(preview)
   if (history !== undefined && chosen.length === 0) throw new Error(history)
-  await recopy.confirm(chosen)
+  // The warnings name group offsets that the recopy deletes, so they cannot wait for the result.
+  const shown = new Set(chosen.flatMap(row => row.warnings))
+  if (!(await recopy.confirm(chosen))) printWarnings(context, [...shown])
   await checkExportDirectory(recopy)
 
-  const rows = new Map<string, AlterRow>()
-  const fenced = new Set(namesOf(chosen.filter(row => row.recopy)))
-  let files: ExportedFile[] = []
+  const run = new Run(context, recopy, preview)
   try {
-    const planned = await fence(context, recopy, namesOf(chosen)).catch(error => {
-      if (error instanceof RestFailure && error.message.includes('"await_export"')) return unfenced(recopy, chosen)
-      throw error
-    })
-    const { diverged = [], others = [] } = Object.groupBy(planned, row => (row.recopy ? 'diverged' : 'others'))
-    for (const name of namesOf(diverged)) fenced.add(name)
-    const keep = (results: readonly AlterRow[]): void => {
-      for (const row of results) {
-        const ofFence = diverged.find(({ mirror_topic_name: name }) => name === row.mirror_topic_name)?.warnings ?? []
-        rows.set(row.mirror_topic_name, { ...row, warnings: [...ofFence, ...row.warnings] })
-        if (!isRefused(row)) fenced.delete(row.mirror_topic_name)
-      }
-    }
-    keep([...others, ...preview.filter(isRefused)])
-    files = await exportRecopies(context, diverged, recopy)
-    const waves = timeoutMs === undefined && diverged.length > 0 ? [namesOf(diverged)] : wavesOf(diverged)
-    for (const wave of waves) await replace(context, recopy, { wave, files, keep })
-    const resumed = namesOf(accepted(others))
-    if (timeoutMs !== undefined && resumed.length > 0)
-      await waitUntil(context, resumed, { link, action: 'truncate-and-restore', timeoutMs, startMs: performance.now() })
+    await context.terminal.interruptible(signal =>
+      run.restoreAll(signal).catch(error => {
+        if (!signal.aborted || error instanceof Interrupted) throw error
+        throw new Interrupted('\nStopped. The copies that have begun continue.')
+      }),
+    )
   } finally {
-    if (rows.size > 0 || preview.length === 0)
-      printRestoreRows(
-        context,
-        namesOf(preview).flatMap(name => rows.get(name) ?? []),
-        { byPartition: recopy.includePartitions, files },
-      )
-    printTailCommands(context, files)
-    warnOfUnreplaced(context, [...fenced])
+    const rows = run.results.map(row => ({ ...row, warnings: row.warnings.filter(text => !shown.has(text)) }))
+    if (rows.length > 0 || preview.length === 0)
+      printRestoreRows(context, rows, { byPartition: recopy.includePartitions, files: run.files })
+    printTailCommands(context, run.files)
+    warnOfUnreplaced(context, [...run.unreplaced])
   }
-  const refusal = [refusalText([...rows.values()]), history].filter(Boolean).join(', and ')
-  if (refusal) throw accepted([...rows.values()]).length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
+  const refusal = refusalText(run.results)
+  if (refusal) throw accepted(run.results).length === 0 ? new Error(refusal) : new PartlyFailed(refusal)
 }
 
-/** A row with `recopy` is that of a fenced topic whose ranges are final. The other topics resume, or are refused. */
-async function fence(
-  { terminal }: CommandContext,
-  { request, timeoutMs }: Recopy,
-  topics: readonly string[],
-): Promise<AlterRow[]> {
-  const lines = new ProgressLines(terminal)
-  const deadlineMs = performance.now() + (timeoutMs ?? FENCE_MS)
-  const rows = new Map<string, AlterRow>()
-  for (let pending = topics; pending.length > 0; ) {
-    const send = (): Promise<AlterRow[]> => request({ awaitExport: true }, pending)
-    const response = await (timeoutMs === undefined ? send() : retryWhileAway(send, { deadlineMs }))
-    for (const row of response) rows.set(row.mirror_topic_name, row)
-    const unfinished = response.filter(
-      row => row.error_code === UNAVAILABLE && row.error_name !== 'SOURCE_NOT_AVAILABLE',
-    )
-    if (unfinished.length === 0 || performance.now() > deadlineMs) break
-    lines.show(unfinished.map(row => ({ name: row.mirror_topic_name, text: row.error_message ?? '' })))
-    pending = namesOf(unfinished)
-    await delay(RETRY_MS)
+/** A topic whose history needs consent holds up no other. */
+function refusedForHistory(row: AlterRow, recopy: Recopy): AlterRow {
+  const reason = historyRefusal([row], recopy)
+  return reason === undefined
+    ? row
+    : {
+        ...row,
+        error_code: BAD_REQUEST,
+        error_message: `The topic was left out, because ${reason}.`,
+        messages_truncated: -1,
+        warnings: [],
+      }
+}
+
+class Run {
+  readonly files: ExportedFile[] = []
+  /** The topics that may be read-only, and are no mirrors yet. */
+  readonly unreplaced = new Set<string>()
+  readonly #context: CommandContext
+  readonly #recopy: Recopy
+  readonly #preview: readonly AlterRow[]
+  readonly #rows = new Map<string, AlterRow>()
+  readonly #timeMs = Date.now()
+
+  constructor(context: CommandContext, recopy: Recopy, preview: readonly AlterRow[]) {
+    this.#context = context
+    this.#recopy = recopy
+    this.#preview = preview
+    this.#keep(preview.filter(isRefused))
   }
-  return [...rows.values()]
+
+  get results(): AlterRow[] {
+    return namesOf(this.#preview).flatMap(name => this.#rows.get(name) ?? [])
+  }
+
+  /** A topic that waits for an open transaction holds up no other. */
+  async restoreAll(signal: AbortSignal): Promise<void> {
+    const { link, timeoutMs } = this.#recopy
+    const lines = new ProgressLines(this.#context.terminal)
+    let pending = accepted(this.#preview)
+    if (pending.length > 0) await this.#joinEarlierRun(signal)
+    const deadlineMs = performance.now() + (timeoutMs ?? FENCE_MS)
+    while (pending.length > 0) {
+      const isLast = performance.now() > deadlineMs
+      const rows = await this.#fence(pending, signal)
+      pending = isLast ? [] : rows.filter(isUnfinished)
+      this.#keep(rows.filter(row => !row.recopy))
+      const diverged = rows.filter(row => row.recopy)
+      if (diverged.length > 0) {
+        lines.end()
+        await this.#replace(diverged, signal)
+      } else if (pending.length > 0) {
+        lines.show(pending.map(row => ({ name: row.mirror_topic_name, text: row.error_message ?? '' })))
+        await delay(RETRY_MS, undefined, { signal })
+      }
+    }
+    signal.throwIfAborted()
+    const resumed = namesOf(accepted(this.results).filter(row => !row.recopy))
+    if (timeoutMs !== undefined && resumed.length > 0)
+      await waitUntil(this.#context, resumed, {
+        link,
+        action: 'truncate-and-restore',
+        timeoutMs,
+        startMs: performance.now(),
+      })
+  }
+
+  /** A pattern also selects the mirrors that an interrupted run has created. Their copies may still be incomplete. */
+  async #joinEarlierRun(signal: AbortSignal): Promise<void> {
+    if (this.#rows.size === 0) return
+    const mirrors = await this.#context.admin.listMirrors(this.#recopy.link)
+    const earlier = mirrors.flatMap(({ mirror_topic_name: name, mirror_status: status }) =>
+      status === 'ACTIVE' && this.#rows.has(name) ? name : [],
+    )
+    for (const name of earlier) this.#rows.delete(name)
+    await this.#awaitCopies(earlier, signal)
+  }
+
+  /** A row with `recopy` is that of a fenced topic whose ranges are final. The other topics resume, or are refused. */
+  async #fence(pending: readonly AlterRow[], signal: AbortSignal): Promise<AlterRow[]> {
+    const { request, timeoutMs = 0 } = this.#recopy
+    for (const name of namesOf(pending)) this.unreplaced.add(name)
+    const send = (): Promise<AlterRow[]> => request({ awaitExport: true }, namesOf(pending))
+    try {
+      return await (timeoutMs > 0
+        ? retryWhileAway(send, { deadlineMs: performance.now() + timeoutMs, signal })
+        : send())
+    } catch (error) {
+      if (error instanceof RestFailure && error.message.includes('"await_export"'))
+        return await unfenced(this.#recopy, pending)
+      throw error
+    }
+  }
+
+  async #replace(diverged: readonly AlterRow[], signal: AbortSignal): Promise<void> {
+    const { request, timeoutMs } = this.#recopy
+    this.files.push(
+      ...(await exportRecopies(this.#context, diverged, { ...this.#recopy, timeMs: this.#timeMs, signal })),
+    )
+    for (const wave of timeoutMs === undefined ? [namesOf(diverged)] : wavesOf(diverged)) {
+      signal.throwIfAborted()
+      const exported = this.files.flatMap(({ topic, range }) => (wave.includes(topic) ? range : []))
+      const rows = await request({ exported, retryTimeoutMs: timeoutMs }, wave)
+      this.#keep(rows)
+      await this.#awaitCopies(namesOf(accepted(rows)), signal)
+    }
+  }
+
+  async #awaitCopies(topics: readonly string[], signal: AbortSignal): Promise<void> {
+    const { link, timeoutMs } = this.#recopy
+    if (timeoutMs !== undefined && topics.length > 0)
+      await waitForCopies(this.#context, topics, { link, timeoutMs, signal })
+  }
+
+  #keep(rows: readonly AlterRow[]): void {
+    for (const row of rows) this.#rows.set(row.mirror_topic_name, row)
+    for (const name of namesOf(accepted(rows))) this.unreplaced.delete(name)
+  }
 }
 
 /** A node of 0.5.0 cannot fence a topic for its export. It refuses to replace a topic that has grown since the preview. */
@@ -125,29 +208,6 @@ async function unfenced({ request, timeoutMs }: Recopy, preview: readonly AlterR
   const resuming = namesOf(preview.filter(row => !row.recopy))
   const resumed = resuming.length > 0 ? await request({ retryTimeoutMs: timeoutMs }, resuming) : []
   return [...preview.filter(row => row.recopy), ...resumed]
-}
-
-interface Wave {
-  readonly wave: readonly string[]
-  readonly files: readonly ExportedFile[]
-  /** Receives the rows before the copies are complete. */
-  readonly keep: (rows: readonly AlterRow[]) => void
-}
-
-async function replace(
-  context: CommandContext,
-  { request, link, timeoutMs }: Recopy,
-  { wave, files, keep }: Wave,
-): Promise<void> {
-  const exported = files.flatMap(({ topic, range }) => (wave.includes(topic) ? range : []))
-  const rows = await request({ exported, retryTimeoutMs: timeoutMs }, wave)
-  keep(rows)
-  if (timeoutMs === undefined) return
-  await context.terminal.interruptible(signal =>
-    waitForCopies(context, namesOf(accepted(rows)), { link, timeoutMs, signal }).catch(error => {
-      throw signal.aborted ? new Interrupted('\nStopped waiting. The copies that have begun continue.') : error
-    }),
-  )
 }
 
 function warnOfUnreplaced(context: CommandContext, topics: readonly string[]): void {
