@@ -6,16 +6,18 @@ export type AclWords = Readonly<
   Record<'resourceType' | 'resourceName' | 'patternType' | 'principal' | 'host' | 'operation' | 'permission', string>
 >
 
-export function aclCommand({ change, acl }: { readonly change: 'CREATE' | 'DELETE'; readonly acl: AclWords }): string {
+export function aclCommand(
+  { change, acl }: { readonly change: 'CREATE' | 'DELETE'; readonly acl: AclWords },
+  tool = 'kafka-acls --bootstrap-server DESTINATION:9092',
+): string {
   const permission = acl.permission.toLowerCase()
   const resource = `--${acl.resourceType.toLowerCase().replaceAll('_', '-')}`
   const words = [
-    ...['kafka-acls', '--bootstrap-server', 'DESTINATION:9092'],
     ...(change === 'CREATE' ? ['--add'] : ['--remove', '--force']),
     ...[`--${permission}-principal`, acl.principal, `--${permission}-host`, acl.host],
     ...['--operation', operationWord(acl.operation)],
     ...(acl.resourceType === 'CLUSTER' ? [resource] : [resource, acl.resourceName]),
     ...(acl.patternType === 'PREFIXED' ? ['--resource-pattern-type', 'prefixed'] : []),
   ]
-  return words.map(shellWord).join(' ')
+  return [tool, ...words.map(shellWord)].join(' ')
 }

@@ -5,6 +5,8 @@
 import { join } from 'node:path'
 import { messageOf } from '../core/errors.ts'
 import type { Grant } from '../core/grant-options.ts'
+import { coversName } from '../link/ports/acl-names.ts'
+import { AclResource } from '../metadata/authorizer.ts'
 import { checkFiles } from './checks/check-files.ts'
 import { kafkaAddressOf } from './files/node-properties.ts'
 import { openPlace } from './files/plan-place.ts'
@@ -59,10 +61,18 @@ async function swapped(plan: PlanDraft, replicationFactor: number | undefined): 
     nodes,
     replicationFactor,
     // A synced ACL could be the first one of a resource, and lock out the clients of a source that needs none.
-    syncsAcls: plan.syncsAcls && plan.sourceAllowsEveryone === false && !source.lacksAclChanges,
+    syncsAcls:
+      plan.syncsAcls && !(plan.sourceAllowsEveryone ?? !deniesWithoutAcl(source, ofNodes)) && !source.lacksAclChanges,
     grants: { source: ofLink, destination: [...withCanaryGrant(ofNodes), ...ofTransactions] },
   }
 }
+
+/** An ACL on all topics hides the cluster's default. The denial of another resource that no ACL covers still shows it. */
+const deniesWithoutAcl = ({ acls }: SourceScan, denied: readonly Grant[]): boolean =>
+  Array.isArray(acls) &&
+  denied.some(
+    ({ resource, name }) => !acls.some(acl => acl.resourceType === AclResource[resource] && coversName(acl, name)),
+  )
 
 /** A standalone node has no cluster id before its first start, and a plan leaves its listener open. */
 const standaloneFacts = ({ source, nodes: [node] }: PlanDraft): Pick<SourceScan, 'access' | 'clusterId'> => ({

@@ -76,7 +76,7 @@ const withheld = ({ engine }: PeerCluster) =>
   engine.listWithheldAclChanges('twin')?.map(({ change, acl }) => `${change} ${acl.principal}`)
 
 for (const times of [0, 1, 2]) {
-  test(`after ${times} switches, ACLs follow the primary, and a revocation outlasts the next switch`, async t => {
+  test(`after ${times} switches, ACLs follow the primary, and a revocation outlasts the next switch [primary-side: standalone, joined]`, async t => {
     const { pair, primary, standby } = await switched(t, times)
     const [granted, stray] = ['ALLOW dee READ TOPIC shop.later', 'ALLOW eve READ TOPIC shop.a']
     createAcls(primary, granted)
@@ -187,6 +187,10 @@ for (const [why, eastHalf] of [
     await pair.sync()
     deepEqual(pair.has(GRANTS[0]), [true, false])
     match(await pair.warnings(pair.east, 'ACCESS_REVOKED'), /: ALLOW READ for User:ann from \* on TOPIC 'shop.a'\./)
+    deepEqual(withheld(pair.west), [])
+    match((await responded(pair, runAction(pair.east, REVERSE, ALL)))?.errorMessage ?? '', /the source has revoked/)
+    deleteAcls(pair.east, GRANTS[0])
+    await pair.act(pair.east, REVERSE)
   })
 
 test('a one-way link reports a revoked ACL that it has not created, and undoes no revocation after a failover', async t => {
@@ -302,13 +306,13 @@ test("ACLs that resemble a fence's or the nodes' follow the primary too", async 
 
 test('a revoked ACL that also covers a topic outside the link stays at the former primary, and is reported', async t => {
   const pair = await linked(t)
-  const wide = 'ALLOW dee READ TOPIC *'
+  const shared = ['ALLOW dee READ TOPIC *', 'ALLOW dee READ GROUP hr']
   pair.east.cluster.addTopic('payroll', 1)
-  createAcls(pair.east, wide)
+  createAcls(pair.east, ...shared)
   await pair.act(pair.west, REVERSE)
-  deleteAcls(pair.west, wide)
+  deleteAcls(pair.west, ...shared)
   await pair.sync()
-  deepEqual(pair.has(wide), [true, false])
+  deepEqual(shared.flatMap(pair.has), [true, false, true, false])
   match(await pair.warnings(pair.east, 'ACCESS_REVOKED'), /User:dee/)
 })
 
@@ -323,4 +327,20 @@ test('an ACL that the peer has never copied does not count as revoked', async t 
   const unsynced = await linked(t, { eastHalf: {}, westHalf: selecting('shop.') })
   await unsynced.act(unsynced.west, REVERSE)
   equal(await unsynced.warnings(unsynced.east, 'ACCESS_REVOKED'), '')
+})
+
+test('a pattern completes a partial reverse, and ignores a topic that was deleted after a switch', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  await pair.act(west, REVERSE, { selection: { names: ['shop.a'] } })
+  await pair.act(west, REVERSE, { ...ALL, together: true })
+  for (const { cluster } of [west, east]) cluster.deleteTopic('shop.b')
+  await pair.sync()
+  await pair.act(east, REVERSE)
+  const listed = await west.engine.topics.list('twin')
+  deepEqual(
+    listed.map(topic => topic.sourceTopicName).filter(name => name.startsWith('shop.')),
+    ['shop.a'],
+  )
+  await pair.act(west, 'failover')
 })

@@ -40,7 +40,7 @@ export function failbackRunbook(plan: Plan, failback: Failback, uninstall: Unins
       plan.destination?.access.file !== undefined &&
       `The way back reads the destination with \`${plan.destination.access.file}\`. If that is an administrator's file, give it the credentials of a user that may only read (docs/sources.md).`,
     !swapped.syncsAcls &&
-      'The way back syncs no ACLs. If you change one at the destination, change it at the source too.',
+      'The way back syncs no ACLs. If you change one at the destination, change it at the source too. If the source denies access without an ACL, plan again with `--source-allows-everyone false`.',
     'Keep both sets of nodes running. If Helm installs the nodes of the destination, remove `links` from `values.yaml`.',
   ]
   return documentOf(

@@ -106,7 +106,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
   )
 
   test(
-    'a revocation at the new primary deletes the original ACL',
+    'a revocation at the new primary deletes the original ACL [primary-side: client]',
     diagnosed(async () => {
       const { east, west } = pair
       await west.application.consume(ORDERS)

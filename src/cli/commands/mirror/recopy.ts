@@ -153,7 +153,11 @@ function printFiles({ terminal }: CommandContext, files: readonly ExportedFile[]
   terminal.err(`Wrote and checked ${counted(files.length, 'file')}:\n${lines.map(line => `  ${line}\n`).join('')}\n`)
 }
 
-export function printTailCommands({ terminal, format }: CommandContext, files: readonly ExportedFile[]): void {
+export function printTailCommands(
+  { terminal, format }: CommandContext,
+  files: readonly ExportedFile[],
+  { isRepeated }: { readonly isRepeated: boolean },
+): void {
   if (format !== 'human') return
   const [stranded, history] = ['stranded', 'history'].map(kind => files.find(file => file.kind === kind)?.pattern)
   const steps = [
@@ -168,4 +172,5 @@ export function printTailCommands({ terminal, format }: CommandContext, files: r
     terminal.out(`\n${text}\n`)
     printCommands(terminal, [`lockstep tail ${command}`], '')
   }
+  if (isRepeated) terminal.out('\nThe exports of an earlier run have another time in their directory names.\n')
 }

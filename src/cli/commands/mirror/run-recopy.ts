@@ -13,7 +13,7 @@ import type { CommandContext } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'
 import { printWarnings } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
-import { isRefused, refusalText } from './alter-rows.ts'
+import { isRefused, refusalText, warningsOf } from './alter-rows.ts'
 import {
   checkExportDirectory,
   type ExportedFile,
@@ -51,6 +51,9 @@ const accepted = (rows: readonly AlterRow[]): AlterRow[] => rows.filter(row => !
 const isUnfinished = (row: AlterRow): boolean =>
   row.error_code === UNAVAILABLE && row.error_name !== 'SOURCE_NOT_AVAILABLE'
 
+/** The end of the message, because a line of progress is cut at the width of the screen. */
+const causeOf = (row: AlterRow): string => (row.error_message ?? '').replace(/^.*? has not finished \(.*?\): /, '')
+
 /** Throws PartlyFailed if some topics were refused, and an Error if all were. */
 export async function runRecopy(context: CommandContext, recopy: Recopy): Promise<void> {
   const dryRun = await recopy.request({ validateOnly: true })
@@ -61,7 +64,7 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
   if (history !== undefined && chosen.length === 0) throw new Error(history)
   // The warnings name group offsets that the recopy deletes, so they cannot wait for the result.
   const shown = new Set(chosen.flatMap(row => row.warnings))
-  if (!(await recopy.confirm(chosen))) printWarnings(context, [...shown])
+  if (!(await recopy.confirm(chosen))) printWarnings(context, warningsOf(chosen))
   await checkExportDirectory(recopy)
 
   const run = new Run(context, recopy, preview)
@@ -76,7 +79,7 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
     const rows = run.results.map(row => ({ ...row, warnings: row.warnings.filter(text => !shown.has(text)) }))
     if (rows.length > 0 || preview.length === 0)
       printRestoreRows(context, rows, { byPartition: recopy.includePartitions, files: run.files })
-    printTailCommands(context, run.files)
+    printTailCommands(context, run.files, run)
     warnOfUnreplaced(context, [...run.unreplaced])
   }
   const refusal = refusalText(run.results)
@@ -101,6 +104,7 @@ class Run {
   readonly files: ExportedFile[] = []
   /** The topics that may be read-only, and are no mirrors yet. */
   readonly unreplaced = new Set<string>()
+  isRepeated = false
   readonly #context: CommandContext
   readonly #recopy: Recopy
   readonly #preview: readonly AlterRow[]
@@ -135,7 +139,7 @@ class Run {
         lines.end()
         await this.#replace(diverged, signal)
       } else if (pending.length > 0) {
-        lines.show(pending.map(row => ({ name: row.mirror_topic_name, text: row.error_message ?? '' })))
+        lines.show(pending.map(row => ({ name: row.mirror_topic_name, text: `waiting, ${causeOf(row)}` })))
         await delay(RETRY_MS, undefined, { signal })
       }
     }
@@ -157,6 +161,7 @@ class Run {
     const earlier = mirrors.flatMap(({ mirror_topic_name: name, mirror_status: status }) =>
       status === 'ACTIVE' && this.#rows.has(name) ? name : [],
     )
+    this.isRepeated = earlier.length > 0
     for (const name of earlier) this.#rows.delete(name)
     await this.#awaitCopies(earlier, signal)
   }

@@ -39,7 +39,12 @@ function presumedCopied(acls: readonly AclBinding[], { sides, configs }: LinkFac
 }
 
 export function revokedAccess(
-  { source, destination, resources }: Pick<AccessComparison, 'source' | 'destination' | 'resources'>,
+  {
+    source,
+    destination,
+    resources,
+    aclsCommand,
+  }: Pick<AccessComparison, 'source' | 'destination' | 'resources' | 'aclsCommand'>,
   link: LinkFacts,
 ): Finding[] {
   if (source.rules.kind !== 'acls' || destination.rules.kind !== 'acls') return []
@@ -69,7 +74,9 @@ export function revokedAccess(
   if (revoked.length === 0) return []
   const message =
     `A failover would give back permissions that the source does not grant: ${listed(revoked.map(formatAcl), 3)}. ` +
-    'Delete these ACLs at the destination, or create them at the source.'
-  const commands = revoked.slice(0, COMMANDS_MAX).map(acl => aclCommand({ change: 'DELETE', acl: aclWords(acl) }))
+    'Delete these ACLs on this cluster, or create them on the other one.'
+  const commands = revoked
+    .slice(0, COMMANDS_MAX)
+    .map(acl => aclCommand({ change: 'DELETE', acl: aclWords(acl) }, aclsCommand))
   return [{ ...finding('WARNING', 'ACLs', message), code: 'ACCESS_REVOKED', commands }]
 }

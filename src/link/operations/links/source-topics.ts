@@ -21,6 +21,7 @@ import { type OperationContext, querySource, requireLink, requireRunning } from 
 import { healthyLink } from '../../state/link-health.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { mirrorView } from '../../views/mirror-view.ts'
+import { presentMirrors } from '../mirrors/forget-deleted-topics.ts'
 
 type Context = Pick<
   OperationContext,
@@ -67,8 +68,8 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
 }
 
 /** The sorted names of the source's topics, the mirrored topics, and the topics in literal INCLUDE filters. */
-function namesOf({ desired }: Context, link: LinkFacts, found: ReadonlyMap<string, SourceTopic>): string[] {
-  const mirrored = desired.mirrorsOf(link.linkId).map(({ sourceTopic }) => sourceTopic)
+function namesOf(context: Context, link: LinkFacts, found: ReadonlyMap<string, SourceTopic>): string[] {
+  const mirrored = presentMirrors(context, link.linkId).map(({ sourceTopic }) => sourceTopic)
   const named = link.filters.filter(
     ({ filterType, patternType, name }) => filterType === 'INCLUDE' && patternType === 'LITERAL' && name !== '*',
   )
@@ -153,7 +154,11 @@ export function returningTopic(
   const facts = { ...linkFacts(link, configs, healthyLink, sharedSelection(configs, runtime.sides)), isPaused: false }
   const sourceTopicName = topic.slice(facts.prefix.length)
   const record = context.desired.mirror(link.linkId, topic)
-  if (!topic.startsWith(facts.prefix) || !(record || runtime.autoCreation.listed.has(sourceTopicName))) return undefined
+  if (
+    !topic.startsWith(facts.prefix) ||
+    !((record && record.state !== 'FAILED') || runtime.autoCreation.listed.has(sourceTopicName))
+  )
+    return undefined
   const hops = record ? context.chains.of(record).hops : []
   const isMirror = hops.length > 1
   const origin: TopicOrigin = isMirror ? { kind: 'mirror', of: 'another', isLoop: false } : { kind: 'ordinary' }

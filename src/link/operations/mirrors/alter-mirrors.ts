@@ -5,7 +5,6 @@ import { mapBounded } from '../../../core/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
 import { Phases } from '../../../core/phases.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -28,7 +27,9 @@ import { reportRecovery, reportUnrewound, suggestProgressTopics } from '../stop/
 import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { storeFailoverReport } from '../stop/store-failover-report.ts'
+import { aclBlocker } from './acls-at-reverse.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
+import { presentMirrors } from './forget-deleted-topics.ts'
 import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
@@ -41,8 +42,6 @@ import { cancelCreations, withCreations } from './unfinished-creations.ts'
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
 const COMPARED_TOPICS_MAX = 128
-const ACL_SYNC_MS = 5000
-
 const COMPARISON_MS = { preview: 20_000, run: 5000 }
 /** The source of a failover may be lost, and the failover itself must not wait for it. */
 const FAILOVER_COMPARISON_MS = { preview: 5000 }
@@ -73,8 +72,9 @@ export async function alterMirrors(
   const more = work.moreTopics ? await work.moreTopics(context, link) : []
   const isByPattern = 'pattern' in selection
   const polled = isByPattern && work.pollsTopics ? await leftBehindByPromote(context, link, request) : []
-  const topics = selectedTopics(context, link, { selection, more })
-  if (work.syncsAcls && !request.validateOnly) await syncAclsNow(context, link)
+  const selected = selectedTopics(context, link, { selection, more })
+  const topics = isByPattern && work.reverses ? withoutReversed(context, link, selected) : selected
+  const blocker = work.reverses ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
   const unit = unitOf(context, link, work, { topics, together: request.together === true })
   const ofSets = work.splitsSets ? splitSetWarnings(context.desired, link.linkId, topics) : []
   const setUnits = new Map<string, Unit>()
@@ -92,7 +92,7 @@ export async function alterMirrors(
   const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, finalReport, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
-  const plan = { ...request, topics, work, phases: new Phases(context.clock), recovery }
+  const plan = { ...request, topics, work, phases: new Phases(context.clock), recovery, blocker }
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
   const early = request.isPoll ? work.ofAll?.(context, link.linkId, topics) : undefined
   const rows = await mapBounded(topics, work.topicsMax ?? topics.length, async mirrorTopic => {
@@ -119,10 +119,12 @@ export async function alterMirrors(
   return results
 }
 
-/** Never rejects. The comparison of the clusters reports what the round could not sync. */
-async function syncAclsNow({ runtime, clock }: OperationContext, { linkId }: LinkRecord): Promise<void> {
-  const task = runtime(linkId)?.task('AclSync')
-  if (task?.isConfigured) await withDeadline(clock, ACL_SYNC_MS, () => task.runNow()).catch(() => {})
+/** A pattern that completes a partial reverse leaves out the topics that the peer already mirrors. */
+function withoutReversed({ desired, runtime }: OperationContext, { linkId }: LinkRecord, topics: string[]): string[] {
+  const sides = runtime(linkId)?.sides()
+  const stateOf = (topic: string) => desired.mirror(linkId, topic)?.state
+  if (!topics.some(topic => stateOf(topic) === 'ACTIVE')) return topics
+  return topics.filter(topic => stateOf(topic) !== 'STOPPED' || !sides?.topic(topic)?.isMirrored)
 }
 
 /** The state of the topics that take an action together, or of those that each take it alone. */
@@ -151,6 +153,7 @@ interface Plan extends AlterMirrorsRequest, Unit {
   readonly topics: readonly string[]
   readonly work: ActionWork
   readonly phases: Phases
+  readonly blocker: string | undefined
   readonly recovery: RecoveryChoice | undefined
 }
 
@@ -170,8 +173,7 @@ interface ActionWork {
   readonly topicsMax?: number
   /** A pattern also selects the topics that are newer than the link's last poll. */
   readonly pollsTopics?: boolean
-  /** ACLs flow the other way afterwards, which would undo a change that has not been synced yet. */
-  readonly syncsAcls?: boolean
+  readonly reverses?: boolean
   /** The action also takes a part of a consistency set. */
   readonly splitsSets?: boolean
   /** Runs once for the whole request, before any topic is changed. */
@@ -227,7 +229,7 @@ const actions: Record<MirrorAction, ActionWork> = {
   'reverse-and-start-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: false }),
     preview: previewReverse,
-    syncsAcls: true,
+    reverses: true,
     ofAll: reportGroups,
     pollsTopics: true,
     splitsSets: true,
@@ -237,7 +239,7 @@ const actions: Record<MirrorAction, ActionWork> = {
   'reverse-and-pause-mirror': {
     run: (context, id, plan) => reverseMirror(context, id, { ...plan, paused: true }),
     preview: previewReverse,
-    syncsAcls: true,
+    reverses: true,
     ofAll: reportGroups,
     pollsTopics: true,
     splitsSets: true,
@@ -305,7 +307,7 @@ async function formerSources({ runtime, destination }: OperationContext, { linkI
  * PATTERN_INVALID.
  */
 export function selectedTopics(
-  context: Pick<OperationContext, 'desired'>,
+  context: Pick<OperationContext, 'desired' | 'destination'>,
   link: LinkRecord,
   { selection, more = [] }: { readonly selection: MirrorSelection; readonly more?: readonly string[] },
 ): string[] {
@@ -316,7 +318,7 @@ export function selectedTopics(
   } catch (error) {
     throw linkError('PATTERN_INVALID', { pattern: selection.pattern, problem: messageOf(error) })
   }
-  const mirrors = context.desired.mirrorsOf(link.linkId).map(mirror => mirror.mirrorTopic)
+  const mirrors = presentMirrors(context, link.linkId).map(mirror => mirror.mirrorTopic)
   const names = [...new Set([...mirrors, ...more])]
   return names.filter(name => pattern.matches(name)).sort()
 }

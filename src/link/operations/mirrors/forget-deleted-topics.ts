@@ -1,6 +1,9 @@
 /** Removes the records of mirrors whose topic was deleted, except STOPPED ones, and the epochs of deleted topics. */
+
+import type { Uuid } from '../../../core/uuid.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 
@@ -8,6 +11,13 @@ type Context = Pick<
   OperationContext,
   'desired' | 'journal' | 'changes' | 'destination' | 'admin' | 'topicConfigs' | 'logger' | 'runtime'
 >
+
+/** The link's records, without those of stopped mirrors whose topic was deleted. */
+export const presentMirrors = (
+  { desired, destination }: Pick<Context, 'desired' | 'destination'>,
+  linkId: Uuid,
+): MirrorRecord[] =>
+  desired.mirrorsOf(linkId).filter(({ state, mirrorTopic }) => state !== 'STOPPED' || destination.topic(mirrorTopic))
 
 export async function forgetDeletedTopics(context: Context): Promise<void> {
   const { desired, destination, changes, logger } = context

@@ -49,6 +49,8 @@ export interface ReverseOptions {
   readonly phases: Phases
   readonly joinUnit: JoinUnit
   readonly guardGroups: GroupGuard
+  /** Why no topic of the request may be reversed. */
+  readonly blocker: string | undefined
 }
 
 interface Reversible {
@@ -60,9 +62,10 @@ interface Reversible {
 export async function reverseMirror(
   context: Context,
   id: MirrorId,
-  { paused, phases, joinUnit, guardGroups }: ReverseOptions,
+  { paused, phases, joinUnit, guardGroups, blocker }: ReverseOptions,
 ): Promise<ActionResult> {
   const { record, result } = await phases.run(phase => assertReversible(context, id).finally(phase.barrier))
+  if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
   const togetherOf = await joinUnit()
   const { topicId } = record
@@ -83,9 +86,10 @@ export async function reverseMirror(
 export async function previewReverse(
   context: Context,
   id: MirrorId,
-  { guardGroups }: Pick<ReverseOptions, 'guardGroups'>,
+  { guardGroups, blocker }: Pick<ReverseOptions, 'guardGroups' | 'blocker'>,
 ): Promise<ActionResult> {
   const { record, result } = await assertReversible(context, id)
+  if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
   return await withRetentionAtRisk(context, record, result)
 }

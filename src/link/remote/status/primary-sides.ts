@@ -74,6 +74,15 @@ export class PrimarySides {
     return this.peer !== undefined && this.ofLink === 'remote'
   }
 
+  /** True if the peer is the standby of all the link's topics. */
+  get isPrimary(): boolean {
+    return (
+      this.peer !== undefined &&
+      this.ofLink === 'local' &&
+      this.topics.every(topic => topic.isMirrored || topic.isLeftOver)
+    )
+  }
+
   /** True for a standby that has been the primary, and so has the original ACLs and group configs. */
   get isFormerPrimary(): boolean {
     return this.isStandby && this.topics.some(({ hasSwitched }) => hasSwitched)

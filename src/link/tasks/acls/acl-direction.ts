@@ -1,6 +1,10 @@
 /** Applies the rule of the primary side to ACLs: which differences between the clusters ACL sync may remove. */
+
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
+import { isNeverMirrored } from '../../config/topic-rules.ts'
 import { aclPatternTypes, aclResourceTypes, coversName } from '../../ports/acl-names.ts'
-import type { AclBinding } from '../../ports/index.ts'
+import type { AclBinding, Destination } from '../../ports/index.ts'
 import { type LinkedTopic, type PrimarySides, type Side, sideOf } from '../../remote/status/primary-sides.ts'
 import { isDeny } from './withheld-acls.ts'
 import type { AclDirection, WithheldChange } from './withheld-changes.ts'
@@ -55,5 +59,28 @@ export function aclDirection(
     if (sides.peer && side === 'both' && !isDeny(acl) && isNew(acl))
       return { ...withheld('It waits for the next round.'), isUnlisted: true }
     return undefined
+  }
+}
+
+/**
+ * This cluster stays the primary of the topics outside the link. The result is true for an entry that their clients may
+ * need: one that covers such a topic, one for the groups and transactional ids of its users, or one on the cluster.
+ */
+export function servesOtherTopics(
+  { destination, configs }: { readonly destination: Pick<Destination, 'topicNames'>; readonly configs: LinkConfigs },
+  sides: PrimarySides,
+  here: readonly AclBinding[],
+): (acl: AclBinding) => boolean {
+  const own = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
+  const isLinked = (name: string): boolean =>
+    sides.topic(name) !== undefined || isSelected(own, name) || isSelected(sides.peerSelection, name)
+  const others = destination.topicNames().filter(name => !isNeverMirrored(name) && !isLinked(name))
+  const coversOther = (acl: AclBinding): boolean =>
+    aclResourceTypes[acl.resourceType] === 'TOPIC' && others.some(topic => coversName(acl, topic))
+  return acl => {
+    const type = aclResourceTypes[acl.resourceType]
+    if (type === 'TOPIC') return coversOther(acl)
+    const isOfUser = ({ principal }: AclBinding): boolean => principal === acl.principal || acl.principal === 'User:*'
+    return type === 'CLUSTER' || here.some(grant => isOfUser(grant) && !isDeny(grant) && coversOther(grant))
   }
 }

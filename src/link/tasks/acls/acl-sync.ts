@@ -5,9 +5,7 @@ import { coveredBy } from '../../../core/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
-import { isNeverMirrored } from '../../config/topic-rules.ts'
-import { aclResourceTypes, aclText, coversName, formatAcl } from '../../ports/acl-names.ts'
+import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
@@ -17,7 +15,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { aclDirection, type DirectionFacts, isPeers, sideOfAcl } from './acl-direction.ts'
+import { aclDirection, type DirectionFacts, isPeers, servesOtherTopics, sideOfAcl } from './acl-direction.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { aclsInScope } from './acl-scope.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
@@ -117,21 +115,11 @@ async function followDeletions(
   const onNeither = without(deleted, here)
   await forgetCommon(parts, onNeither)
   const spared = lockstepPrincipals(here)
-  const unlinked = unlinkedTopics(parts, facts.sides)
-  const governsOthers = (acl: AclBinding): boolean =>
-    aclResourceTypes[acl.resourceType] === 'TOPIC' && unlinked.some(topic => coversName(acl, topic))
+  const isLocal = servesOtherTopics(parts, facts.sides, here)
   const revoked = without(deleted, onNeither).filter(
-    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal) && !governsOthers(acl),
+    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal) && !isLocal(acl),
   )
   for (const portion of portions(revoked)) await own(parts, portion)
-}
-
-/** This cluster stays the primary of these topics, so the link leaves their ACLs to the operator. */
-function unlinkedTopics({ destination, configs }: AclSyncParts, sides: PrimarySides): string[] {
-  const own = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
-  const isLinked = (name: string): boolean =>
-    sides.topic(name) !== undefined || isSelected(own, name) || isSelected(sides.peerSelection, name)
-  return destination.topicNames().filter(name => !isNeverMirrored(name) && !isLinked(name))
 }
 
 /** An entry that the link owns stays in scope, so that a narrower selection revokes nothing. */
@@ -205,7 +193,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   await deleteSurplus(parts, surplus)
   reportWithheld(
     parts,
-    [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
+    parts.sides().isPrimary ? [] : [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
   )
 
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]

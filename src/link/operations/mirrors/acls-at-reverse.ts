@@ -1,0 +1,33 @@
+/** After a reverse, ACLs flow the other way. That would undo every change of the source that this cluster lacks. */
+import { withDeadline } from '../../../core/time-limit.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { accessFindings } from '../comparison/read-access.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
+
+const STEP_MS = 5000
+
+/**
+ * Syncs the ACLs once more, and resolves to why the reverse would still undo a revocation. Never rejects. The comparison
+ * of the clusters reports ACLs that cannot be read.
+ */
+export async function aclBlocker(
+  context: Context,
+  linkId: Uuid,
+  { topics, validateOnly }: { readonly topics: readonly string[]; readonly validateOnly: boolean },
+): Promise<string | undefined> {
+  const { clock, desired } = context
+  const runtime = context.runtime(linkId)
+  const task = runtime?.task('AclSync')
+  const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
+  // The topics of an interrupted request may be read-only on both clusters until the others follow.
+  if (mirrors.some(({ state }) => state === 'PENDING_SYNCHRONIZE')) return undefined
+  if (!task?.isConfigured && runtime?.sides().peer?.aclFilters === undefined) return undefined
+  if (task?.isConfigured && !validateOnly) await withDeadline(clock, STEP_MS, () => task.runNow()).catch(() => {})
+  const found = await withDeadline(clock, STEP_MS, signal =>
+    accessFindings(context, linkId, mirrors, { signal }),
+  ).catch(() => undefined)
+  if (!found?.revoked.length) return undefined
+  return 'this cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them'
+}
