@@ -10,6 +10,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord, ReversalRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { SettledParts } from '../groups/settle-groups.ts'
+import { isReversing } from './mirror-side.ts'
 
 export type ReversalNeeds = Pick<
   EngineParts,
@@ -48,11 +49,15 @@ export const topicOf = ({ linkId, mirrorTopic, topicId }: MirrorRecord): Reverse
 
 /**
  * The peer's progress in this record's reverse. Undefined if the peer has not seen it, or publishes another request.
+ * A request's number begins again with a new mirror record, as after a recopy, while the peer still publishes its last
+ * reverse. Taking that one for this request would leave both topics writable.
  */
 export function peerReversal(contents: StatusContents, record: MirrorRecord): ReversalStatus | undefined {
   const found = contents.reversalOf(record.linkId, record.mirrorTopic)
   const isOf = found?.topicId === record.sourceTopicId && found.request === record.reversal?.request
-  return isOf ? found : undefined
+  if (!isOf || (found.windowMs !== undefined && isReversing(record))) return undefined
+  const [source] = contents.mirrorOf(record.linkId, found)?.chain ?? []
+  return source && source.topicId !== record.topicId ? undefined : found
 }
 
 /** The error that the peer publishes for its side of the link. */
