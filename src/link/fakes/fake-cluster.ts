@@ -67,6 +67,8 @@ export class FakeCluster {
   /** Groups of this cluster: offsets by topic/partition, and whether members hold the group. */
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
+  /** Why every new topic is refused. */
+  refusalOfAll: string | undefined
   readonly groupConfigs = new FakeGroupConfigs()
   /** Stands for a change that the node has not polled yet. */
   onConfigRefresh: ((topicId: Uuid) => void) | undefined
@@ -352,13 +354,14 @@ export class FakeCluster {
   ): Promise<CreateTopicResult> {
     const { name, partitions, configs } = request
     this.requestedFactors.set(name, request.replicationFactor)
-    const { beforeCreation } = this
-    this.beforeCreation = undefined
+    const beforeCreation = validateOnly ? undefined : this.beforeCreation
+    if (beforeCreation) this.beforeCreation = undefined
     if (beforeCreation) await beforeCreation()
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
     await (await vacate?.())?.deleted
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }
+    if (this.refusalOfAll) return { ok: false, reason: 'invalid', message: this.refusalOfAll }
     if (this.refusedTopics.has(name)) return { ok: false, reason: 'invalid', message: 'a policy forbids it' }
     if (partitions < 1) return { ok: false, reason: 'invalid', message: 'no partitions' }
     if (validateOnly) return { ok: true, topic: { name, topicId: randomUuid(), partitions } }

@@ -39,6 +39,7 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
   restore: {
     paused: true,
     exportsTail: true,
+    awaitsExport: false,
     sinceMs: 7,
     truncations: [
       { partition: 0, offset: 10, endOffset: 12, messages: 2, sourceEpoch: undefined },

@@ -73,8 +73,6 @@ export class LinkRuntime {
   readonly #holds: RecoveryHolds
   /** By topic id, why the last attempt to complete a promote or failover failed. */
   readonly stopBlockers = new Map<Uuid, string>()
-  /** The ids of the topics that a recopy has fenced for their export. Like the operator's consent, that is not stored. */
-  readonly awaitedExports = new Set<Uuid>()
   readonly autoCreation = new AutoCreation()
   readonly withheldAclChanges: WithheldChanges = { latest: undefined }
   readonly activity: SourceActivity
@@ -247,7 +245,6 @@ export class LinkRuntime {
     // Another node syncs the groups now, so these rows would be outdated when this node coordinates again.
     if (!isCoordinator) this.groupStates.clear()
     if (!isCoordinator) this.withheldAclChanges.latest = undefined
-    if (!isCoordinator) this.awaitedExports.clear()
     this.#coordinated = isCoordinator
   }
 

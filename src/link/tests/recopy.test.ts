@@ -136,7 +136,7 @@ test('a recopy names the offsets of the groups that the link does not sync, as f
   const row = await restore(fixture, { recopy: true, validateOnly: true })
   match(
     String(textsOf(row?.warnings ?? [])),
-    /lose their offsets with the topic: "audit" \(partition 0 at 2\), "billing" \(partition 0 at 3, partition 1 at 5\)/,
+    /lose their offsets in orders with the topic: "audit" \(partition 0 at 2\), "billing" \(partition 0 at 3, partition 1 at 5\)/,
   )
 })
 
@@ -206,9 +206,13 @@ test('a topic stays read-only for its export, until it is replaced or failed ove
   for (const isCancelled of [true, false]) {
     east.write('orders', batchAt(east.end('orders') ?? 0, 1))
     const exported = exportOf(await restore(fixture, { recopy: true, awaitExport: true }))
+    await east.start()
     await fixture.pass(60_000, 10_000)
     deepEqual([east.isWritable('orders'), idOf(fixture)], [false, topicId])
-    await (isCancelled ? responded(fixture, runAction(east, 'failover')) : restore(fixture, { recopy: true, exported }))
+    const row = await (isCancelled
+      ? responded(fixture, runAction(east, 'failover'))
+      : restore(fixture, { recopy: true, exported }))
+    equal(/lacks the records/.test(String(textsOf(row?.warnings ?? []))), isCancelled)
   }
   await fixture.pass(2000)
   deepEqual(east.contents('orders'), west.contents('orders'))
@@ -288,6 +292,36 @@ for (const isOnBoth of [false, true])
     await fixture.pass(2000)
     deepEqual([east.status('orders'), hasAcl(east, deny)], ['ACTIVE', isOnBoth])
   })
+
+test('a reverse after a second recopy does not take the finished reverse of the replaced topic for its own', async t => {
+  const fixture = await failedOver(t)
+  const { east, west } = fixture
+  for (const isLast of [false, true]) {
+    const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+    await restore(fixture, { recopy: true, exported })
+    await fixture.pass(10_000, 1000)
+    await responded(fixture, runAction(east, 'reverse-and-start-mirror'))
+    await fixture.pass(20_000, 1000)
+    deepEqual([east.isWritable('orders'), west.status('orders')], [true, 'ACTIVE'])
+    if (isLast) return
+    await responded(fixture, runAction(west, 'failover'))
+    await fixture.pass(2000)
+    east.write('orders', batchAt(east.end('orders') ?? 0, 1))
+  }
+})
+
+test('a recopy deletes nothing if the cluster refuses the replication factor of the new topic', async t => {
+  const fixture = await failedOver(t)
+  const topicId = idOf(fixture)
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+  fixture.east.cluster.refusalOfAll = 'The target replication factor of 4 cannot be reached'
+  match(
+    (await restore(fixture, { recopy: true, exported }))?.errorMessage ?? '',
+    /factor of 4.*mirror.replication.factor/,
+  )
+  await fixture.pass(5000)
+  equal(idOf(fixture), topicId)
+})
 
 test('sweep: a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
   const reached: string[] = []

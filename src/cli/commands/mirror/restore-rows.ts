@@ -1,8 +1,8 @@
 /** The table that `lockstep mirror truncate-and-restore` prints. */
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printRows } from '../../output.ts'
-import { isRefused } from './alter-rows.ts'
+import { type Column, printError, printRows } from '../../output.ts'
+import { isRefused, warningsOf } from './alter-rows.ts'
 import type { ExportedFile } from './recopy.ts'
 
 interface Row {
@@ -40,7 +40,7 @@ export function printRestoreRows(
   if (byPartition) printPartitions(context, rows, more)
   else printTopics(context, rows, more)
   if (context.format !== 'human') return
-  for (const warning of new Set(rows.flatMap(row => row.warnings ?? []))) context.terminal.err(`${warning}\n`)
+  for (const warning of warningsOf(rows)) printError(context.terminal, `${warning}\n`)
 }
 
 /** Each row gets a copy, because YAML would print a shared object as an alias. */

@@ -244,7 +244,11 @@ async function createTopic(
       throw error
     })
   if (result.ok) return { topic: result.topic, hasWaited }
-  if (vacate || result.reason === 'unknown' || (result.reason === 'exists' && mayBeOurs()))
+  if (
+    (vacate && result.reason !== 'invalid') ||
+    result.reason === 'unknown' ||
+    (result.reason === 'exists' && mayBeOurs())
+  )
     throw stillTrying(topic, result.message)
   await withdraw(context, creation)
   throw creationError(topic, isWanted ? result : { ...result, message: NO_LONGER_WANTED })

@@ -23,6 +23,7 @@ import {
 } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../state/transition.ts'
+import { keptDenyText, writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { previewHandOver } from '../../tasks/promotion/hand-over-preview.ts'
 import { splitTransactionsOf } from '../../views/recovery-view.ts'
 import { decideToGiveUp, finishGivingUp } from '../restore/give-up-restore.ts'
@@ -109,6 +110,7 @@ async function giveUp(
   { alone = false }: FailoverOptions,
 ): Promise<ActionResult | undefined> {
   if (context.changes.current(id).reversal) return await withdrawReverse(context, id, { alone })
+  const wasAwaited = context.changes.current(id).restore?.awaitsExport
   const decided = await decideToGiveUp(context, id, 'cancelled before any data was changed')
   if (decided === 'too-late') return undefined
   if (decided === 'fenced')
@@ -120,7 +122,15 @@ async function giveUp(
         throw linkError('MIRROR_BUSY', { topic: id.mirrorTopic, ...details }, error)
       }
     })
-  return { partitions: [], openTransactions: 0 }
+  const isDenied = writeDeniedTopics(context.destination, [id.mirrorTopic]).length > 0
+  const warnings = [
+    ...coded(
+      'LAG_OUTDATED',
+      wasAwaited && 'the topic was not copied again, so it lacks the records that the other cluster has accepted',
+    ),
+    ...coded('WRITES_REFUSED', isDenied && keptDenyText('the topic')),
+  ]
+  return { partitions: [], openTransactions: 0, ...(warnings.length > 0 && { warnings }) }
 }
 
 export const keepsRetention = (

@@ -46,6 +46,7 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
   )
   if (creation.sourceTopicId !== plan.sourceTopic.topicId)
     throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: mirrorTopic, link: link.name })
+  await assertReplicable(context, creation)
   const intent: MirrorCreationRecord = {
     ...creation,
     // The link's start offset could leave out history that the deleted topic had.
@@ -61,6 +62,21 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
     changes.accept(id, mirrorCreationStateRecord(intent), isWanted),
   )
   if (!isRecorded) throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason: 'the restore was cancelled' })
+}
+
+/**
+ * The controller validates no name that is taken, so this uses another one. A policy may refuse that name, so only a
+ * refusal of the replication factor counts.
+ */
+async function assertReplicable(
+  { admin }: Context,
+  { mirrorTopic, replicationFactor }: MirrorCreationRecord,
+): Promise<void> {
+  const request = { name: '__lockstep_validation', partitions: 1, replicationFactor, configs: new Map() }
+  const result = await admin().createTopic(request, { validateOnly: true })
+  if (result.ok || !/replication.factor/i.test(result.message)) return
+  const reason = `the cluster would refuse its new copy (${result.message}). Start its brokers, or change mirror.replication.factor`
+  throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
 }
 
 /** Resolves to false, and deletes nothing, if the topic has changed since its records were exported. */

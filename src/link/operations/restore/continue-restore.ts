@@ -75,13 +75,10 @@ export function assertConsent({ topic, recopy }: RestorePlan, consent: RecopyCon
 export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
   stopping === undefined && (state === 'PENDING_SETUP_FOR_RESTORE' || state === 'PENDING_RESTORE')
 
-export const awaitsExport = (
-  { runtime }: Pick<RestoreContext, 'runtime'>,
-  { linkId, topicId, state, restore, reversal }: MirrorRecord,
-): boolean =>
+export const awaitsExport = ({ state, restore, reversal }: MirrorRecord): boolean =>
   state === 'PENDING_SETUP_FOR_RESTORE' &&
-  runtime(linkId)?.awaitedExports.has(topicId) === true &&
-  (restore?.givenUp ?? reversal?.givenUp) === undefined
+  restore?.awaitsExport === true &&
+  (restore.givenUp ?? reversal?.givenUp) === undefined
 
 export const AWAITING_EXPORT = 'read-only until truncate-and-restore --recopy replaces it; a failover makes it writable'
 
@@ -93,7 +90,7 @@ export async function continueRestore(context: RestoreContext, id: MirrorId, pha
   try {
     if (isReturning(record)) return await finishGivingBack(context, id)
     if (record.restore?.givenUp !== undefined) return await finishGivingUp(context, id)
-    if (awaitsExport(context, record)) return
+    if (awaitsExport(record)) return
     if (record.state === 'PENDING_SETUP_FOR_RESTORE') await decideRestore(context, id, phase)
     await finishRestore(context, id, phase)
   } catch (error) {

@@ -37,7 +37,15 @@ export async function repairMirror(context: Context, id: MirrorId, paused: boole
   const { truncations, warnings } = await planRepair(context, id)
   const plan = context.admin().handOver.plan(topicId)
   const sinceMs = context.clock.nowMs()
-  const restore: RestoreRecord = { paused, exportsTail: true, sinceMs, truncations, plan, givenUp: undefined }
+  const restore: RestoreRecord = {
+    paused,
+    exportsTail: true,
+    sinceMs,
+    truncations,
+    plan,
+    givenUp: undefined,
+    awaitsExport: false,
+  }
   const reason = `exporting and truncating ${sum(truncations)} record(s)`
   const record = await context.operations.run(mirrorQueue(id), () => {
     if (context.changes.current(id).stateEpoch !== stateEpoch)

@@ -111,7 +111,7 @@ function assertRestorable(context: Context, id: MirrorId): MirrorRecord | undefi
   if (!record || (topic && record.topicId !== topic.topicId)) return undefined
   if (record.state === 'FAILED')
     throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'its state has just changed. Try again' })
-  return awaitsExport(context, record) ? record : assertTransition(context, id, 'restore')
+  return awaitsExport(record) ? record : assertTransition(context, id, 'restore')
 }
 
 async function accept(
@@ -127,17 +127,26 @@ async function accept(
   const timeMs = context.clock.nowMs()
   const { paused = false, exportDivergent: exportsTail = false } = options
   const known = assertRestorable(context, id)
-  const isFenced = known && awaitsExport(context, known)
-  const isAwaited = options.recopy && options.awaitExport
-  context.runtime(linkId)?.awaitedExports[isAwaited ? 'add' : 'delete'](topic.topicId)
+  const isFenced = known && awaitsExport(known)
+  const isAwaited = options.recopy === true && options.awaitExport === true
   const reason = isAwaited ? AWAITING_EXPORT : 'truncate-and-restore requested'
   if (isFenced)
     return void (await context.changes.update(id, record =>
-      record.reason === reason ? record : { ...record, reason },
+      isAwaited || !record.restore
+        ? record
+        : { ...record, reason, restore: { ...record.restore, awaitsExport: false } },
     ))
   if (found.replacesDeny) await markAsWriteBlock(context, mirrorTopic)
   const plan = context.admin().handOver.plan(topic.topicId)
-  const restore: RestoreRecord = { paused, exportsTail, sinceMs: timeMs, truncations: [], plan, givenUp: undefined }
+  const restore: RestoreRecord = {
+    paused,
+    exportsTail,
+    sinceMs: timeMs,
+    truncations: [],
+    plan,
+    givenUp: undefined,
+    awaitsExport: isAwaited,
+  }
   const trueConfigs = context.topicConfigs.keptOf(topic.topicId)
   const source = {
     sourceTopic: sourceTopic.name,

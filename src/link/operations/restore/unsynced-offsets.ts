@@ -41,7 +41,7 @@ export async function reportUnsyncedOffsets(destination: Destination, link: Link
       .sort()
     const lost =
       groups &&
-      `The link does not sync these groups, so they lose their offsets with the topic: ${listed(groups, NAMED_MAX)}. ` +
+      `The link does not sync these groups, so they lose their offsets in ${row.mirrorTopicName} with the topic: ${listed(groups, NAMED_MAX)}. ` +
         'Set them to these offsets with kafka-consumer-groups once the new mirror has caught up.'
     const unknown =
       unread.length > 0 &&

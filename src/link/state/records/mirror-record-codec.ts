@@ -88,6 +88,7 @@ const table = message({
         ),
         plan: string({ versions: '5+' }),
         givenUp: optionalString({ versions: '5+' }),
+        awaitsExport: bool({ tag: 0 }),
       }),
       { versions: '4+' },
     ),

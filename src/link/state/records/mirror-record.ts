@@ -121,6 +121,8 @@ export interface RestoreRecord {
   readonly plan: string
   /** Why the restore was abandoned. The topic is then returning to its previous state. */
   readonly givenUp: string | undefined
+  /** The topic stays read-only until a request names its exported ranges. */
+  readonly awaitsExport: boolean
 }
 
 /** A reverse of a mirror and its source. Both clusters keep this record. */
