@@ -4,6 +4,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { messageOf } from '../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import type { CreateTopicOptions, CreateTopicResult } from '../../link/ports/index.ts'
+import { VALIDATION_TOPIC } from '../../link/ports/validation-name.ts'
 import type { ApiError } from '../../metadata/api-error.ts'
 import { briefWait, outlastThrottle } from '../../network/mutation-quota.ts'
 import { ErrorCode, errorName } from '../../protocol/errors.ts'
@@ -102,6 +103,8 @@ export class TopicAdmin {
     request: TopicRequest,
     { validateOnly: isDryRun, vacate }: CreateTopicOptions,
   ): Promise<TopicRequest | FailedValidation> {
+    const renamed = vacate && (await this.#validated({ ...request, name: VALIDATION_TOPIC }, { validateOnly: false }))
+    if (renamed && !('failure' in renamed)) return { ...renamed, name: request.name }
     const validate = smallValidations(request.partitions)
     let last: ApiError | undefined
     try {

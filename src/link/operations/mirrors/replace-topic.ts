@@ -7,6 +7,7 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import type { CreateTopicOptions, DestinationTopic } from '../../ports/index.ts'
+import { VALIDATION_TOPIC } from '../../ports/validation-name.ts'
 import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -64,15 +65,12 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
   if (!isRecorded) throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason: 'the restore was cancelled' })
 }
 
-/**
- * The controller validates no name that is taken, so this uses another one. A policy may refuse that name, so only a
- * refusal of the replication factor counts.
- */
+/** A policy may refuse the name of the validation, so only a refusal of the replication factor counts. */
 async function assertReplicable(
   { admin }: Context,
   { mirrorTopic, replicationFactor }: MirrorCreationRecord,
 ): Promise<void> {
-  const request = { name: '__lockstep_validation', partitions: 1, replicationFactor, configs: new Map() }
+  const request = { name: VALIDATION_TOPIC, partitions: 1, replicationFactor, configs: new Map() }
   const result = await admin().createTopic(request, { validateOnly: true })
   if (result.ok || !/replication.factor/i.test(result.message)) return
   const reason = `the cluster would refuse its new copy (${result.message}). Start its brokers, or change mirror.replication.factor`
