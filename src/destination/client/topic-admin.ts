@@ -81,7 +81,8 @@ export class TopicAdmin {
     )
     if (failure && term !== this.#term()) return { ...failure, reason: 'unknown' }
     const mayBeOurs = failure?.reason === 'unknown' || (isRepeated && failure?.reason === 'exists')
-    if (failure && !mayBeOurs) await acls.release(name)
+    const isRetried = options.isReplacement && failure?.reason !== 'invalid'
+    if (failure && !mayBeOurs && !isRetried) await acls.release(name)
     return failure ?? (await this.#learn(fenced))
   }
 

@@ -115,6 +115,15 @@ test('a topic stays guarded if the response to its creation is lost', async () =
   deepStrictEqual([result.ok || result.reason, guarded], ['unknown', ['late']])
 })
 
+test('the name of a replaced topic stays guarded if a broker has created it again', async () => {
+  const { destination, controller, guarded } = fixture({ nodes: [1001] })
+  const { createTopics } = controller
+  controller.createTopics = async (topics, options) =>
+    (await createTopics(topics, options)).map(result => ({ ...result, errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }))
+  const result = await destination.createTopic(request, { validateOnly: false, isReplacement: true })
+  deepStrictEqual([result.ok || result.reason, guarded], ['exists', ['t']])
+})
+
 test('a throttled creation keeps its fence, and validates one partition once', async () => {
   const { destination, controller, guarded } = fixture({ nodes: [1001] })
   const { createTopics } = controller

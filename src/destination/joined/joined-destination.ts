@@ -200,7 +200,8 @@ export class JoinedDestination extends ClusterDestination implements Destination
     if (createsAcls) await fence.guard(request.name)
     const result = await super.createTopic(fenced, options)
     if (result.ok) return result
-    if (createsAcls && result.reason !== 'unknown') await fence.unguard(request.name, request.operatorAcls)
+    const isRetried = result.reason === 'unknown' || (options.isReplacement && result.reason !== 'invalid')
+    if (createsAcls && !isRetried) await fence.unguard(request.name, request.operatorAcls)
     return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map(), request.fence)) }
   }
 

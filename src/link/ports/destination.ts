@@ -52,6 +52,8 @@ export interface CreateTopicOptions {
    * retriable error, the outcome is `unknown`, and the fence stays. A validation never waits.
    */
   readonly onThrottled?: (throttle: Throttle) => Promise<boolean>
+  /** The topic replaces a deleted one, whose producers may still run. Only a refusal ends the fence of its name. */
+  readonly isReplacement?: boolean
   /**
    * Begins to delete the topic that has the name. Call it right before CreateTopics, because a running client can have
    * a broker create that topic again within milliseconds.

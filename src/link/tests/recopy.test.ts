@@ -351,3 +351,11 @@ test('sweep: a recopy that is killed anywhere is finished, or leaves the topic w
   for (const effect of ['append state', 'take over', 'delete topic', 'create topic'])
     for (const side of ['before', 'after']) ok(reached.includes(`${side}: ${effect}`), `${side}: ${effect}`)
 })
+
+test('a recopy exports the records that it can truncate instead', async t => {
+  const fixture = await failedOver(t)
+  fixture.east.cluster.canTruncate = true
+  await restore(fixture, { recopy: true })
+  await fixture.pass(2000)
+  deepEqual([fixture.east.status('orders'), fixture.east.exports.length], ['ACTIVE', 2])
+})

@@ -229,6 +229,7 @@ async function createTopic(
   const { destination, admin } = context
   const topic = creation.mirrorTopic
   const wait = quotaWait(context, creation)
+  const isReplacement = creation.replaces !== undefined
   let hasWaited = false
   let isWanted = true
   const onThrottled: typeof wait = async throttle => {
@@ -237,7 +238,7 @@ async function createTopic(
     return isWanted
   }
   const result = await admin()
-    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false, onThrottled, vacate })
+    .createTopic({ ...topicRequest(creation), ...fencing }, { validateOnly: false, onThrottled, vacate, isReplacement })
     .finally(() => context.throttledCreations.end(topic))
     .catch(async error => {
       if (!destination.topic(topic)) await withdraw(context, creation)
@@ -245,7 +246,7 @@ async function createTopic(
     })
   if (result.ok) return { topic: result.topic, hasWaited }
   if (
-    (vacate && result.reason !== 'invalid') ||
+    (isReplacement && isWanted && result.reason !== 'invalid') ||
     result.reason === 'unknown' ||
     (result.reason === 'exists' && mayBeOurs())
   )

@@ -125,10 +125,12 @@ async function accept(
   if (!link || link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link?.name ?? linkId })
   const { topic, sourceTopic, chain } = found
   const timeMs = context.clock.nowMs()
-  const { paused = false, exportDivergent: exportsTail = false } = options
+  const { paused = false, exportDivergent = false, recopy = false } = options
+  // A recopy promises an export, also of a topic that this cluster can truncate instead.
+  const exportsTail = exportDivergent || (recopy && context.tailExports !== undefined)
   const known = assertRestorable(context, id)
   const isFenced = known && awaitsExport(known)
-  const isAwaited = options.recopy === true && options.awaitExport === true
+  const isAwaited = recopy && options.awaitExport === true
   const reason = isAwaited ? AWAITING_EXPORT : 'truncate-and-restore requested'
   if (isFenced)
     return void (await context.changes.update(id, record =>
