@@ -163,11 +163,19 @@ export class Wave {
       if (unsettled.length > 0) throw differing
     }
     if (unsettled.length === 0) return
-    await eventually(settle, { timeoutMs: Math.max(60_000, 1000 * this.#runs.length), intervalMs: 1000 }).catch(
-      error => {
-        if (error !== differing) throw error
-      },
-    )
+    // A gap that is filled with transactions takes several requests for each offset, so only a standstill is a failure.
+    const mirrored = () =>
+      this.observations
+        .values()
+        .reduce((sum, seen) => sum + Math.min(seen.mirror.uncommitted.end, seen.source.uncommitted.end), 0)
+    for (let before = -1; unsettled.length > 0 && mirrored() > before; ) {
+      before = mirrored()
+      await eventually(settle, { timeoutMs: Math.max(60_000, 1000 * this.#runs.length), intervalMs: 1000 }).catch(
+        error => {
+          if (error !== differing) throw error
+        },
+      )
+    }
     for (const seen of this.observations.values())
       if (unsettled.includes(seen.run)) this.fail(seen, [...differences(seen)])
   }
