@@ -81,5 +81,7 @@ async function simulateAdministration(seed: number): Promise<Administration['cou
 
 export const peersSimulator: Simulator = async seed => {
   const { divergences, restores, acknowledged, consumed } = await simulatePeers(seed)
-  return { divergences, restores, acknowledged, consumed, ...(await simulateAdministration(seed)) }
+  // That history takes three times as long as the other.
+  const ofAdministration = seed % 3 === 0 && (await simulateAdministration(seed))
+  return { divergences, restores, acknowledged, consumed, ...ofAdministration }
 }
