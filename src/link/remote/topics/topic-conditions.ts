@@ -182,7 +182,7 @@ function autoCreateApplies({ autoCreate, shared, name: link }: LinkFacts, isInhe
     return unmet(name, 'NO_PRIMARY_SIDE', {
       detail:
         "The link's other half selects the topic, but each cluster is the primary of some selected topics. " +
-        'Reverse the remaining topics, create the mirror manually, or exclude the topic at the other half.',
+        'Create the mirror manually before you reverse more topics, or exclude the topic at the other half.',
     })
   if (isInherited) return met(name, "This cluster is the standby, so the filters of the link's other half apply.")
   if (shared.isSuspended)
