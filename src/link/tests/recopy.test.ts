@@ -355,6 +355,7 @@ test('sweep: a recopy that is killed anywhere is finished, or leaves the topic w
 test('a recopy exports the records that it can truncate instead', async t => {
   const fixture = await failedOver(t)
   fixture.east.cluster.canTruncate = true
+  await fixture.east.start()
   await restore(fixture, { recopy: true })
   await fixture.pass(2000)
   deepEqual([fixture.east.status('orders'), fixture.east.exports.length], ['ACTIVE', 2])
