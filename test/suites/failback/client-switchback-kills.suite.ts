@@ -97,9 +97,10 @@ async function topicsIn({ node }: Region, status: string): Promise<string[]> {
 
 /** Repeats the command for the topics whose restore a kill has prevented or cancelled. */
 async function restore(region: Region, flags: string): Promise<void> {
-  const writable = await topicsIn(region, 'STOPPED')
-  const result =
-    writable.length > 0 && (await region.attempt(`mirror truncate-and-restore ${writable.join(' ')} ${flags}`))
+  // A topic that is fenced for its export waits for the command, also after a restart.
+  const fenced = flags.includes('--recopy') ? await topicsIn(region, 'PENDING_SETUP_FOR_RESTORE') : []
+  const left = [...new Set([...fenced, ...(await topicsIn(region, 'STOPPED'))])]
+  const result = left.length > 0 && (await region.attempt(`mirror truncate-and-restore ${left.join(' ')} ${flags}`))
   deepStrictEqual(await topicsIn(region, 'ACTIVE'), switchback.shop.topics, result ? result.output : undefined)
 }
 
