@@ -61,18 +61,27 @@ async function swapped(plan: PlanDraft, replicationFactor: number | undefined): 
     nodes,
     replicationFactor,
     // A synced ACL could be the first one of a resource, and lock out the clients of a source that needs none.
-    syncsAcls:
-      plan.syncsAcls && !(plan.sourceAllowsEveryone ?? !deniesWithoutAcl(source, ofNodes)) && !source.lacksAclChanges,
+    syncsAcls: plan.syncsAcls && !(plan.sourceAllowsEveryone ?? !isClosed(source, ofNodes)) && !source.lacksAclChanges,
     grants: { source: ofLink, destination: [...withCanaryGrant(ofNodes), ...ofTransactions] },
   }
 }
 
-/** An ACL on all topics hides the cluster's default. The denial of another resource that no ACL covers still shows it. */
-const deniesWithoutAcl = ({ acls }: SourceScan, denied: readonly Grant[]): boolean =>
-  Array.isArray(acls) &&
-  denied.some(
-    ({ resource, name }) => !acls.some(acl => acl.resourceType === AclResource[resource] && coversName(acl, name)),
+/**
+ * An ACL on all topics hides the cluster's default. The denial of another resource that no ACL covers still shows it,
+ * and the default does not matter if all groups and transactional ids have an ACL too.
+ */
+export function isClosed(
+  { acls }: Pick<SourceScan, 'acls'>,
+  denied: readonly Pick<Grant, 'resource' | 'name'>[],
+): boolean {
+  if (!Array.isArray(acls)) return false
+  const isCovered = (resource: Grant['resource'], name: string): boolean =>
+    acls.some(acl => acl.resourceType === AclResource[resource] && coversName(acl, name))
+  return (
+    denied.some(({ resource, name }) => !isCovered(resource, name)) ||
+    (['TOPIC', 'GROUP', 'TRANSACTIONAL_ID'] as const).every(resource => isCovered(resource, '*'))
   )
+}
 
 /** A standalone node has no cluster id before its first start, and a plan leaves its listener open. */
 const standaloneFacts = ({ source, nodes: [node] }: PlanDraft): Pick<SourceScan, 'access' | 'clusterId'> => ({

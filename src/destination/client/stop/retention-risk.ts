@@ -1,3 +1,4 @@
+/** Estimates the bytes of a mirror that retention will delete once it has stopped. */
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { type LedPartition, partitionSizes } from '../../../client/partition-sizes.ts'
 import { perBroker } from '../../../client/shared-requests.ts'

@@ -4,10 +4,10 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { VALIDATION_TOPIC } from '../../../core/validation-topic.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import type { CreateTopicOptions, DestinationTopic } from '../../ports/index.ts'
-import { VALIDATION_TOPIC } from '../../ports/validation-name.ts'
 import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'

@@ -10,7 +10,6 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord, ReversalRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { SettledParts } from '../groups/settle-groups.ts'
-import { isReversing } from './mirror-side.ts'
 
 export type ReversalNeeds = Pick<
   EngineParts,
@@ -55,7 +54,8 @@ export const topicOf = ({ linkId, mirrorTopic, topicId }: MirrorRecord): Reverse
 export function peerReversal(contents: StatusContents, record: MirrorRecord): ReversalStatus | undefined {
   const found = contents.reversalOf(record.linkId, record.mirrorTopic)
   const isOf = found?.topicId === record.sourceTopicId && found.request === record.reversal?.request
-  if (!isOf || (found.windowMs !== undefined && isReversing(record))) return undefined
+  if (!isOf || (found.windowMs !== undefined && ['PENDING_SYNCHRONIZE', 'PENDING_STOPPED'].includes(record.state)))
+    return undefined
   const [source] = contents.mirrorOf(record.linkId, found)?.chain ?? []
   return source && source.topicId !== record.topicId ? undefined : found
 }
