@@ -4,6 +4,9 @@
  * fixes the actions of a history, but not when Kafka's cleaner runs.
  */
 
+import { notEqual } from 'node:assert/strict'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
@@ -14,6 +17,7 @@ import { historyWithBacklog, roundCount } from '../../support/differential/histo
 import { compareKnownCases, knownCases } from '../../support/differential/known-cases.ts'
 import { createLinks, eagerLogs, forgetfulSource, hasFaults, roundMsMin } from '../../support/differential/settings.ts'
 import { Wave } from '../../support/differential/wave.ts'
+import { eventually } from '../../support/eventually.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
@@ -30,10 +34,21 @@ let fixture: MirrorFixture
 before(async () => {
   if (skip !== false) return
   const destination = startDestination(chosenDestination(), eagerLogs)
-  fixture = await startMirrorFixture(sourceVersion(), { properties: forgetfulSource, destination })
+  const properties = { ...forgetfulSource, 'log.flush.start.offset.checkpoint.interval.ms': '500' }
+  fixture = await startMirrorFixture(sourceVersion(), { properties, destination })
   await createLinks(fixture.node, fixture.cluster.bootstrap)
 })
 after(() => fixture?.close())
+
+/** A single broker that is killed before its next checkpoint forgets a DeleteRecords that the mirror has followed. */
+async function logStartsStored(): Promise<void> {
+  const file = join(fixture.cluster.node(1).dataDirectory, 'log-start-offset-checkpoint')
+  // The first checkpoint may have begun before the deletion.
+  for (let checkpoint = 0; checkpoint < 2; checkpoint++) {
+    const { mtimeMs } = await stat(file)
+    await eventually(async () => notEqual((await stat(file)).mtimeMs, mtimeMs))
+  }
+}
 
 test('aged topics have the searches, offsets, lag, retention and compaction of their sources', { skip }, () =>
   compareAgedTopics(fixture, 'batches'),
@@ -64,6 +79,7 @@ test(`every difference has an incident in ${count} random histories from seed ${
     if (round - 1 === throttled) await setQuota()
     if (round === 0) await wave.caughtUp()
     if (round !== sourceKill) continue
+    await logStartsStored()
     await fixture.cluster.node(1).kill()
     await fixture.cluster.node(1).start()
   }
