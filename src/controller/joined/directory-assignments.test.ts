@@ -4,7 +4,7 @@
  */
 
 import { deepStrictEqual } from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
@@ -72,8 +72,12 @@ test('replicas that are noted in another directory, or in none, are assigned to 
       ],
     },
   ])
+  const flushed = mock.fn()
+  void assignments.flush().then(flushed)
+  await clock.advance(100)
+  deepStrictEqual([requests.length, flushed.mock.callCount()], [2, 0])
   assignments.onImage(image, changed([partition([ours, java])]))
   await clock.advance(5000)
-  deepStrictEqual(requests.length, 1)
+  deepStrictEqual([requests.length, flushed.mock.callCount()], [2, 1])
   await assignments.close()
 })

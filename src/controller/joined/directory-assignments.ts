@@ -3,6 +3,7 @@
  * KIP-858): without that a node whose directory was lost is never elected. A joined node runs one.
  */
 import type { Clock } from '../../core/clock.ts'
+import { sleep } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
@@ -27,6 +28,8 @@ export interface DirectoryAssignmentsOptions {
 
 /** Kafka's bound of a request. */
 const PARTITIONS_MAX = 2000
+const FLUSH_MS = 10_000
+const POLL_MS = 20
 
 /** To be subscribed to the controller. */
 export class DirectoryAssignments implements ImageSubscriber {
@@ -55,6 +58,17 @@ export class DirectoryAssignments implements ImageSubscriber {
   /** Begins to act. Idempotent. */
   start(): void {
     this.#loop.start()
+  }
+
+  /**
+   * Call this before the node is unfenced. The controller elects leaders at that moment, and not after an assignment, so
+   * a partition whose last in-sync replica was on a lost volume would stay offline. Gives up after a few seconds.
+   */
+  async flush(): Promise<void> {
+    const { clock } = this.#options
+    const untilMs = clock.monotonicMs() + FLUSH_MS
+    this.#loop.wake()
+    while (this.#topics.size > 0 && clock.monotonicMs() < untilMs) await sleep(clock, POLL_MS)
   }
 
   close(): Promise<void> {

@@ -182,7 +182,7 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
   startup.onStop('directory assignments', () => directories.close())
   await controller.subscribe(directories)
   directories.start()
-  return { replicas, connections, producerIds: new ProducerIds(controller) }
+  return { replicas, directories, connections, producerIds: new ProducerIds(controller) }
 }
 
 /** The link engine, which does not run yet, what it says about topics, and the coordinators. */
@@ -360,6 +360,7 @@ async function becomeBroker(
   await membership.join([...advertisedEndpoints(settings, servers), rest])
   incarnation.hasStarted()
   startup.onStop('leaving the cluster', () => leaveCluster({ membership, incarnation, clock, logger }))
+  await of.directories.flush()
   // Not awaited: a cluster without a controller lets nobody serve, and REST tells why.
   void membership.serve().catch(() => {})
 }
