@@ -314,6 +314,9 @@ async function drills(): Promise<void> {
   const report = await drill(nodes[1], '--link move --canary orders')
   deepStrictEqual([report.mode, report.canary?.topic], ['CLIENT', 'orders'])
   match(summaryOf(report, 'canary'), /with 1 group$/)
+  // Kafka 3 removes an empty group by itself, as soon as the deletion of a topic has taken its last offset.
+  if (cluster.version.startsWith('3.'))
+    return await eventually(async () => deepStrictEqual(await tracesAt(here), before), WAIT)
   // The nodes have only the permissions that mirroring needs.
   match(JSON.stringify(report.checks.at(-1)), /"clean_up","status":"WARNING".*grant the nodes DELETE/)
   await eventually(async () => deepStrictEqual(await tracesAt(here), { ...before, names: ['drillers'] }), WAIT)
