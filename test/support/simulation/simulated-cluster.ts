@@ -52,6 +52,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly #foreignAcls = new Map<string, number>()
   /** The same, also where a link owned such an ACL at that time: it may have been about to let it go. */
   readonly #operatorAcls = new Set<string>()
+  /** The missing ACLs that an operator of this cluster has deleted. */
+  readonly revokedAcls = new Set<string>()
   #isOperator = false
 
   constructor(witness: Witness) {
@@ -153,6 +155,7 @@ export class SimulatedCluster extends FakeCluster {
     const after = this.#aclsByText()
     for (const [text, acl] of before) {
       if (after.has(text)) continue
+      if (this.#isOperator) this.revokedAcls.add(text)
       this.#witness.demand(
         this.#isOperator || !this.#foreignAcls.has(text),
         () => `an ACL of ${acl.principal} that others created is deleted by a link`,
@@ -165,6 +168,7 @@ export class SimulatedCluster extends FakeCluster {
     }
     for (const [text, acl] of after) {
       if (before.has(text)) continue
+      this.revokedAcls.delete(text)
       this.#witness.leftAcls.delete(text)
       if (this.#isOperator) this.#operatorAcls.add(text)
       else this.#operatorAcls.delete(text)

@@ -37,7 +37,17 @@ function* aclProblems(
     .modelOf(remoteClusterId)
     .acls.filter(acl => acl.resourceType === 2 && acl.principal !== 'User:*')
   const wanted = new Set(selected.map(aclText))
-  for (const acl of selected)
+  // A link undoes no revocation on a stopped mirror. An ACL on another name counts for all of the link's mirrors.
+  const topicsOf = (topic: string): string[] =>
+    state.mirror(linkId, topic) && fixture.cluster.topicNamed(topic)
+      ? [topic]
+      : state.mirrorsOf(linkId).map(({ mirrorTopic }) => mirrorTopic)
+  const expected = selected.filter(
+    acl =>
+      !fixture.cluster.revokedAcls.has(aclText(acl)) ||
+      !topicsOf(acl.resourceName).some(topic => hasStopped(fixture, state, topic, name)),
+  )
+  for (const acl of expected)
     if (!fixture.cluster.hasAcl(acl))
       yield `the ACL of ${acl.principal} is missing, which link ${name} should have created`
   // Only write blocks have this principal, and CutoverWatch judges their copies.
@@ -50,7 +60,7 @@ function* aclProblems(
     )
       yield `link ${name} still owns an ACL of ${acl.principal}`
   const isOwned = new Set(owned.map(aclText))
-  for (const acl of selected)
+  for (const acl of expected)
     if (!isOwned.has(aclText(acl)) && !fixture.cluster.isForeignAcl(acl))
       yield `nobody would delete the ACL of ${acl.principal}, which link ${name} created`
 }
