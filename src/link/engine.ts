@@ -359,7 +359,11 @@ export class Engine implements api.LinkEngine {
       if (change.kind === 'unreadable' || change.kind === 'garbage')
         this.#context.logger.error('a state record cannot be read', { reason: change.reason })
       // Epoch, recovery and cut records are frequent, and need no reconciliation.
-      if (!['source-epochs', 'recovery', 'cut', 'common-acl', 'coordinator', 'reserved-ids'].includes(change.kind))
+      if (
+        !['source-epochs', 'recovery', 'cut', 'common-acl', 'group-configs', 'coordinator', 'reserved-ids'].includes(
+          change.kind,
+        )
+      )
         matters = true
     }
     if (this.#unsubscribe) this.#holdBack()

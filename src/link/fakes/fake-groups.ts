@@ -26,7 +26,9 @@ export function writeOffsets(groups: FakeGroups, groupId: string, offsets: reado
   const group = groups.get(groupId) ?? { offsets: new Map(), hasMembers: false }
   if (group.hasMembers) return { kind: 'in-use' }
   groups.set(groupId, group)
-  for (const offset of offsets) group.offsets.set(`${offset.topic}/${offset.partition}`, offset)
+  for (const offset of offsets)
+    if (offset.offset < 0) group.offsets.delete(`${offset.topic}/${offset.partition}`)
+    else group.offsets.set(`${offset.topic}/${offset.partition}`, offset)
   return { kind: 'committed' }
 }
 

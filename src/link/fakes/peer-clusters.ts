@@ -179,6 +179,7 @@ export class PeerCluster {
       }
     }
     for (const name of [...topics.keys()]) if (!names.has(name)) topics.delete(name)
+    this.asSource.groups.clear()
     for (const [groupId, { offsets }] of this.cluster.groups) this.asSource.groups.set(groupId, shown(offsets))
     for (const [groupId, { offsets }] of this.cluster.shareGroups)
       this.asSource.shareGroups?.set(groupId, shown(offsets))

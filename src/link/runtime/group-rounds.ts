@@ -22,7 +22,7 @@ import type { SyncTaskOptions } from '../tasks/sync-task.ts'
 
 type Parts = Pick<
   EngineParts,
-  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'undisturbed' | 'journal'
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'undisturbed' | 'journal' | 'logger'
 >
 
 /** The members of a link that these rounds use. */

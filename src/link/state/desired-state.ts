@@ -4,6 +4,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import type { CutRecord } from './records/cut-record.ts'
+import type { GroupConfigsRecord } from './records/group-configs-record.ts'
 import type { GroupOffsetsRecord, WrittenOffset } from './records/group-offsets-record.ts'
 import type { LinkRecord } from './records/link-record.ts'
 import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
@@ -15,6 +16,7 @@ import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-
 import {
   commonAclKey,
   cutKey,
+  groupConfigsKey,
   groupOffsetsKey,
   linkKey,
   mirrorCreationKey,
@@ -40,6 +42,7 @@ export class DesiredState {
   readonly #creations = new Map<string, MirrorCreationRecord>()
   readonly #epochs = new Map<string, SourceEpochsRecord>()
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
+  readonly #groupConfigs = new Map<string, GroupConfigsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
   readonly #commonAcls = new Map<string, OwnedAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
@@ -98,6 +101,10 @@ export class DesiredState {
       case 'common-acl': {
         const { linkId, acl } = change.record
         return this.#readable(commonAclKey(linkId, aclText(acl)), text => this.#commonAcls.set(text, change.record))
+      }
+      case 'group-configs': {
+        const { linkId, group } = change.record
+        return this.#readable(groupConfigsKey(linkId, group), text => this.#groupConfigs.set(text, change.record))
       }
       case 'group-offsets': {
         const { linkId, group } = change.record
@@ -208,6 +215,16 @@ export class DesiredState {
     return [...this.#groupOffsets.values()].filter(record => record.linkId === linkId).map(({ group }) => group)
   }
 
+  groupConfigs(linkId: Uuid, group: string): GroupConfigsRecord | undefined {
+    return this.#groupConfigs.get(stateKeyText(groupConfigsKey(linkId, group)))
+  }
+
+  groupConfigKeysOf(linkId: Uuid): StateKey[] {
+    return [...this.#groupConfigs.values()]
+      .filter(record => record.linkId === linkId)
+      .map(({ group }) => groupConfigsKey(linkId, group))
+  }
+
   recovery(linkId: Uuid): RecoveryRecord | undefined {
     return this.#recoveries.get(stateKeyText(recoveryKey(linkId)))
   }
@@ -298,6 +315,7 @@ export class DesiredState {
       this.#mirrors.delete(text)
       if (this.#creations.delete(text) && this.#creations.size === 0) this.#creatingLinks.clear()
       this.#groupOffsets.delete(text)
+      this.#groupConfigs.delete(text)
       this.#ownedAcls.delete(text)
       this.#commonAcls.delete(text)
       this.#recoveries.delete(text)

@@ -55,12 +55,11 @@ test("a deleted config is restored, and another administrator's value stays unti
   deepEqual([local.overrides.get('workers'), rowOf(fixture)], [committed, 'SYNCED: null'])
 })
 
-test('after a restart, the link owns the values that both clusters have', async t => {
+test('a config that the source deletes while no node runs is deleted too', async t => {
   const { fixture, there, local } = await started(t)
   await round(fixture)
-  await fixture.start()
-  await round(fixture)
   there.overrides.delete('workers')
+  await fixture.start()
   await round(fixture)
   deepEqual(local.overrides.get('workers'), {})
 })

@@ -120,13 +120,51 @@ test('a group that is deleted at the source is not listed, and an outage does no
   deepEqual([states(fixture), here(fixture, 'billing')], [[], {}])
 })
 
-test('the record of a group that is deleted at the source lasts until its offsets expire here', async t => {
+test('offsets that are deleted at the source are cleared, also across a restart, and a new commit is synced', async t => {
+  const fixture = await synced(t)
+  fixture.source.groups.delete('billing')
+  await fixture.start()
+  for (let count = 0; count < 2; count++) await round(fixture)
+  deepEqual(here(fixture, 'billing'), {})
+  equal(fixture.cluster.stateRecords.findLast(({ key }) => key.includes('billing'))?.value, null)
+  commitAtSource(fixture, 'billing', { 'orders/0': 2 })
+  await round(fixture)
+  deepEqual([states(fixture), here(fixture, 'billing')], [['SYNCED'], { 'orders/0': 2 }])
+})
+
+test('a final sync clears at once, and only the partitions that the source lacks', async t => {
+  const fixture = await synced(t)
+  commitAtSource(fixture, 'billing', { 'orders/1': 3 })
+  await alter(fixture, 'failover')
+  deepEqual(here(fixture, 'billing'), { 'orders/1': 3 })
+})
+
+const reasonsToKeep: Readonly<Record<string, (fixture: EngineFixture) => unknown>> = {
+  'has members here': ({ cluster }) => Object.assign(cluster.groups.get('billing') ?? {}, { hasMembers: true }),
+  'has committed here': ({ cluster }) =>
+    cluster.commit('billing', [{ topic: 'orders', partition: 1, offset: 2, metadata: '' }]),
+  'has an offline coordinator': ({ source }) => source.offlineGroups.add('billing'),
+  'has lost its source topic': ({ source }) => source.topics.delete('orders'),
+}
+
+for (const [reason, cause] of Object.entries(reasonsToKeep))
+  test(`a group that is missing at the source keeps its offsets if it ${reason}`, async t => {
+    const fixture = await synced(t)
+    fixture.source.groups.delete('billing')
+    await round(fixture)
+    cause(fixture)
+    for (let count = 0; count < 3; count++) await round(fixture)
+    equal(here(fixture, 'billing')['orders/0'], 5)
+  })
+
+test('the record of a group that has moved here lasts until its offsets expire', async t => {
   const fixture = await synced(t)
   const lastRecordAfterAnHour = async () => {
     fixture.clock.skip(3_600_000)
     await round(fixture)
     return fixture.cluster.stateRecords.findLast(({ key }) => key.includes('billing'))?.value
   }
+  reasonsToKeep['has members here']?.(fixture)
   fixture.source.groups.delete('billing')
   await round(fixture)
   ok(await lastRecordAfterAnHour())

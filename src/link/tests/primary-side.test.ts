@@ -344,3 +344,25 @@ test('a pattern completes a partial reverse, and ignores a topic that was delete
   )
   await pair.act(west, 'failover')
 })
+
+for (const times of [0, 1, 2])
+  test(`after ${times} switches, a group that is deleted at the primary does not return with the next switch`, async t => {
+    const { pair, primary, standby } = await switched(t, times)
+    primary.cluster.groups.delete('billing')
+    await pair.act(standby, REVERSE)
+    deepEqual([offsetAt(primary), offsetAt(standby)], [undefined, undefined])
+  })
+
+test('a group that is deleted after a failover is cleared on the restored cluster', async t => {
+  const pair = await linked(t)
+  await pair.act(pair.west, 'failover')
+  pair.west.cluster.groups.delete('billing')
+  await pair.act(pair.east, 'truncate-and-restore')
+  equal(offsetAt(pair.east), undefined)
+})
+
+test('a former primary keeps the offsets of a group that the peer has never synced', async t => {
+  const pair = await linked(t, { westHalf: { ...STANDBY_HALF, 'consumer.offset.sync.enable': 'false' } })
+  await pair.act(pair.west, REVERSE)
+  deepEqual([offsetAt(pair.east), offsetAt(pair.west)], [100, undefined])
+})

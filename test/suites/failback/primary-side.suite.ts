@@ -38,7 +38,7 @@ const commit = ({ admin }: Region, offset: number) =>
     deepStrictEqual(Object.values(await admin.call<object>('admin-groups', request)), ['ok'])
   }, WAIT)
 
-const awaitOffset = ({ admin }: Region, offset: number) =>
+const awaitOffset = ({ admin }: Region, offset: number | undefined) =>
   eventually(async () => {
     const found = await admin.call<Record<string, [number]>>('admin-groups', { op: 'offsets', group: 'billing' })
     strictEqual(found[`${ORDERS}-0`]?.[0], offset)
@@ -130,6 +130,18 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       deepStrictEqual(await west.acls('User:eve'), [])
       await revoke(east, stray)
       await eventually(async () => doesNotMatch((await east.attempt('drill')).output, /ACCESS_REVOKED/), WAIT)
+    }),
+  )
+
+  test(
+    'a group that is deleted at the primary loses its offsets at the standby',
+    diagnosed(async () => {
+      const { east, west } = pair
+      await awaitOffset(east, 50)
+      await west.admin.call('admin-groups', { op: 'delete', groups: ['billing'] })
+      await awaitOffset(east, undefined)
+      await commit(west, 50)
+      await awaitOffset(east, 50)
     }),
   )
 

@@ -135,6 +135,19 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
     await member('close')
   })
 
+  test('a share group that is deleted at the source starts again at its reset position', { skip }, async () => {
+    const { source, mirror } = fixture.sides
+    const group = 'workers-reset'
+    await earliest(source, group)
+    await consume(source, group, 4)
+    await inSync(group)
+    await eventually(async () => {
+      await source.call('admin-groups', { op: 'delete-share', groups: [group] })
+      strictEqual((await startsAt(mirror, group))['jobs-0'] ?? -1, -1)
+    }, longWait)
+    deepStrictEqual(await consume(mirror, group, 2), values(0, 2))
+  })
+
   test('a share group keeps its isolation level and its start offset', { skip }, () =>
     shareGroupsMove(groupSiteOf(fixture)),
   )

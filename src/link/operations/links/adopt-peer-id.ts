@@ -49,5 +49,12 @@ function renamed({ desired }: Context, linkId: Uuid, peerId: Uuid): StateRecord[
   const common = desired
     .commonAcls(linkId)
     .flatMap(acl => [commonAclStateRecord({ linkId: peerId, acl }), tombstone(commonAclKey(linkId, aclText(acl)))])
-  return [linkStateRecord({ ...link, linkId: peerId }), ...groups, ...acls, ...common, tombstone(linkKey(linkId))]
+  return [
+    linkStateRecord({ ...link, linkId: peerId }),
+    ...groups,
+    ...acls,
+    ...common,
+    ...desired.groupConfigKeysOf(linkId).map(tombstone),
+    tombstone(linkKey(linkId)),
+  ]
 }

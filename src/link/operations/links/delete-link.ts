@@ -298,5 +298,14 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
   const common = context.desired.commonAcls(linkId).map(acl => tombstone(commonAclKey(linkId, aclText(acl))))
   const recovery = context.desired.recovery(linkId) ? [tombstone(recoveryKey(linkId))] : []
   const cuts = context.desired.cutsOf(linkId).map(({ set }) => tombstone(cutKey(linkId, set)))
-  return [...mirrors, ...groups, ...acls, ...common, ...recovery, ...cuts, tombstone(linkKey(linkId))]
+  return [
+    ...mirrors,
+    ...groups,
+    ...acls,
+    ...common,
+    ...context.desired.groupConfigKeysOf(linkId).map(tombstone),
+    ...recovery,
+    ...cuts,
+    tombstone(linkKey(linkId)),
+  ]
 }

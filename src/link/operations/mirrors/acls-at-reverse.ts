@@ -6,7 +6,8 @@ import { accessFindings } from '../comparison/read-access.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 
-const STEP_MS = 5000
+const SYNC_MS = 5000
+const COMPARISON_MS = 15_000
 
 /**
  * Syncs the ACLs once more, and resolves to why the reverse would still undo a revocation. Never rejects. The comparison
@@ -24,10 +25,11 @@ export async function aclBlocker(
   // The topics of an interrupted request may be read-only on both clusters until the others follow.
   if (mirrors.some(({ state }) => state === 'PENDING_SYNCHRONIZE')) return undefined
   if (!task?.isConfigured && runtime?.sides().peer?.aclFilters === undefined) return undefined
-  if (task?.isConfigured && !validateOnly) await withDeadline(clock, STEP_MS, () => task.runNow()).catch(() => {})
-  const found = await withDeadline(clock, STEP_MS, signal =>
+  if (task?.isConfigured && !validateOnly) await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
+  const found = await withDeadline(clock, COMPARISON_MS, signal =>
     accessFindings(context, linkId, mirrors, { signal }),
   ).catch(() => undefined)
-  if (!found?.revoked.length) return undefined
+  if (!found) return 'the ACLs of the two clusters could not be compared in time. Try again'
+  if (found.revoked.length === 0) return undefined
   return 'this cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them'
 }

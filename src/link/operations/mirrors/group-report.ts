@@ -16,7 +16,7 @@ import { holdsSourceLog, sourcePartitions } from '../../tasks/groups/synced-topi
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'runtime' | 'undisturbed' | 'journal'
+  'desired' | 'linkChanges' | 'destination' | 'admin' | 'clock' | 'logger' | 'runtime' | 'undisturbed' | 'journal'
 >
 
 /** A reverse waits this long for a group coordinator of the source that is loading, or for a transaction. */

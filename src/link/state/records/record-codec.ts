@@ -4,6 +4,12 @@ import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { type CutRecord, cutVersion, decodeCut, encodeCut } from './cut-record.ts'
 import {
+  decodeGroupConfigs,
+  encodeGroupConfigs,
+  type GroupConfigsRecord,
+  groupConfigsVersion,
+} from './group-configs-record.ts'
+import {
   decodeGroupOffsets,
   encodeGroupOffsets,
   type GroupOffsetsRecord,
@@ -35,6 +41,8 @@ import {
   coordinatorKey,
   cutKey,
   encodeStateKey,
+  GROUP_CONFIGS_KEY_PREFIX,
+  groupConfigsKey,
   groupOffsetsKey,
   linkKey,
   mirrorCreationKey,
@@ -59,6 +67,7 @@ export type StateChangeRecord =
   | { readonly kind: 'mirror-creation'; readonly record: MirrorCreationRecord }
   | { readonly kind: 'source-epochs'; readonly record: SourceEpochsRecord }
   | { readonly kind: 'group-offsets'; readonly record: GroupOffsetsRecord }
+  | { readonly kind: 'group-configs'; readonly record: GroupConfigsRecord }
   | { readonly kind: 'owned-acl'; readonly record: OwnedAclRecord }
   | { readonly kind: 'common-acl'; readonly record: OwnedAclRecord }
   /** The link that an unreadable record belongs to must stop acting. */
@@ -91,6 +100,11 @@ export const sourceEpochsStateRecord = (epochs: SourceEpochsRecord): StateRecord
 
 export const groupOffsetsStateRecord = (group: GroupOffsetsRecord): StateRecord =>
   record(groupOffsetsKey(group.linkId, group.group), groupOffsetsVersion, encodeGroupOffsets(group))
+
+export function groupConfigsStateRecord(configs: GroupConfigsRecord): StateRecord {
+  const key = groupConfigsKey(configs.linkId, configs.group)
+  return configs.owned.size > 0 ? record(key, groupConfigsVersion, encodeGroupConfigs(configs)) : tombstone(key)
+}
 
 export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
   record(ownedAclKey(owned.linkId, aclText(owned.acl)), ownedAclVersion, encodeOwnedAcl(owned))
@@ -152,6 +166,10 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
       if (key.name === recoveryKey(key.scope).name) return { kind: 'recovery', record: decodeRecovery(body, key.scope) }
       if (key.name.startsWith(COMMON_ACL_KEY_PREFIX))
         return { kind: 'common-acl', record: decodeOwnedAcl(body, key.scope) }
+      if (key.name.startsWith(GROUP_CONFIGS_KEY_PREFIX)) {
+        const group = key.name.slice(GROUP_CONFIGS_KEY_PREFIX.length)
+        return { kind: 'group-configs', record: decodeGroupConfigs(body, { linkId: key.scope, group }) }
+      }
       if (key.name.startsWith(CUT_KEY_PREFIX))
         return {
           kind: 'cut',

@@ -97,5 +97,13 @@ export const commonAclKey = (linkId: Uuid, acl: string): StateKey => ({
   name: COMMON_ACL_KEY_PREFIX + acl,
 })
 
+export const GROUP_CONFIGS_KEY_PREFIX = 'group-configs/'
+
+export const groupConfigsKey = (linkId: Uuid, group: string): StateKey => ({
+  ...coordinatorKey,
+  scope: linkId,
+  name: GROUP_CONFIGS_KEY_PREFIX + group,
+})
+
 /** The key as text, for maps and messages. */
 export const stateKeyText = (key: StateKey): string => `${key.kind}/${key.scope}/${key.name}/${key.partition}`

@@ -1,12 +1,13 @@
 /**
  * Syncs the configs of the groups whose offsets a link syncs. As with offsets, the link leaves a group with members
- * alone, and overwrites only a value that came from the source: one that both clusters had, or that it wrote. It
- * remembers those in memory. After a restart it learns them from equal values, and reports any other as a conflict.
+ * alone, and overwrites only a value that came from the source: one that both clusters had, or that it wrote.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { abortable } from '../../../core/abort.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { GroupConfigResult, GroupConfigResults } from '../../../core/group-config-result.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import {
   compareGroupConfigs,
@@ -16,6 +17,9 @@ import {
 } from '../../comparison/compare-group-configs.ts'
 import type { Destination, DestinationAdmin, SourceCluster } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
+import type { GroupConfigsRecord } from '../../state/records/group-configs-record.ts'
+import { groupConfigsStateRecord } from '../../state/records/record-codec.ts'
+import type { EngineParts } from '../engine-parts.ts'
 import { inWaves } from '../group-waves.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import type { GroupKind } from './group-kinds.ts'
@@ -69,12 +73,11 @@ interface KnownGroup {
   isDue: boolean
   isRefused: boolean
   isAdopted: boolean
-  /** By key, the values here that came from the source. A broker may report the one before a write for a moment. */
-  owned: ReadonlyMap<string, readonly string[]> | undefined
   problem: ConfigProblem | undefined
 }
 
-interface SyncParts extends ConfigReadParts {
+interface SyncParts extends ConfigReadParts, Pick<EngineParts, 'desired' | 'linkChanges'> {
+  readonly linkId: Uuid
   readonly destination: Destination
   readonly admin: () => DestinationAdmin
   readonly kind: GroupKind
@@ -167,7 +170,6 @@ export class GroupConfigsSync {
         isDue: true,
         isRefused: false,
         isAdopted: false,
-        owned: undefined,
         problem: undefined,
       }
       this.#groups.set(group, known)
@@ -207,23 +209,23 @@ async function syncGroup(
   }
   const owned = new Map<string, readonly string[]>()
   for (const [key, value] of present) {
-    const before = known.owned?.get(key) ?? []
+    const before = parts.desired.groupConfigs(parts.linkId, group)?.owned.get(key) ?? []
     // A value that the source lacks stays, because the source may have refused it while it was the standby.
     const isReplaced = wanted.has(key) && parts.sides().isFormerPrimary
     if (wanted.get(key) === value || isReplaced || known.isAdopted || before.includes(value)) owned.set(key, [value])
   }
-  Object.assign(known, { owned: owned.size > 0 ? owned : undefined, isAdopted: false })
   const writable = configDifferences(wanted, present).filter(({ key }) => !present.has(key) || owned.has(key))
   const changes = new Map(writable.map(({ key, source: value }) => [key, value ?? null]))
   const remedies = new Map<string, string>()
   const result = new Map(present)
+  // A write whose response is lost may have taken effect, and a broker may report the old value for a moment.
+  for (const [key, value] of changes) if (value !== null) owned.set(key, [...(owned.get(key) ?? []), value])
+  await recordOwned(parts, group, owned)
+  known.isAdopted = false
   if (changes.size > 0) {
     const here = await abortable(parts.kind.here(parts.destination, group), parts.signal)
     if (here.kind !== 'offsets') throw new Error(here.message)
     if (!mayWrite()) return
-    // A write whose response is lost may have taken effect.
-    for (const [key, value] of changes) if (value !== null) owned.set(key, [...(owned.get(key) ?? []), value])
-    known.owned = owned
     const refusals = here.hasMembers ? undefined : await abortable(alter(parts.admin(), group, changes), parts.signal)
     for (const [key, value] of changes) {
       const refusal = refusals?.get(key)
@@ -237,6 +239,15 @@ async function syncGroup(
   }
   const after = { ...configs, destination: { ...destination, overrides: result } }
   known.problem = problemOf(after, key => remedies.get(key) ?? CONFLICT)
+}
+
+async function recordOwned(
+  { desired, linkChanges, linkId }: SyncParts,
+  group: string,
+  owned: GroupConfigsRecord['owned'],
+): Promise<void> {
+  if (!isDeepStrictEqual(owned, desired.groupConfigs(linkId, group)?.owned ?? new Map()))
+    await linkChanges.append(linkId, [groupConfigsStateRecord({ linkId, group, owned })])
 }
 
 /** Resolves to the refusals by key. Kafka validates the changes together, so one that it refuses must not hold up the others. */

@@ -12,6 +12,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { inWaves } from '../group-waves.ts'
 import { taskErrorOf } from '../sync-task.ts'
+import { clearDeletedOffsets, unbackedOffsets } from './deleted-offsets.ts'
 import { kindOf } from './group-kinds.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { type GroupsToSyncParts, groupsToSync } from './groups-to-sync.ts'
@@ -97,7 +98,12 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
     if (problem !== undefined) states.set({ ...row, readProblem: `the last sync failed: ${problem}` })
     else if (topics.isSynced(row.topic, row.partition)) deleted.push(row)
   }
+  // A broker can still describe a topic whose deletion has just removed its offsets, so a periodic round waits for the next.
+  const earlier = parts.stable ? undefined : unbackedOffsets(parts, topics)
   await inWaves([...Map.groupBy(deleted, row => row.group)], ([group, rows]) => release(parts, group, rows))
+  await clearDeletedOffsets(parts, topics, earlier ?? unbackedOffsets(parts, topics)).catch(error =>
+    errors.push(taskErrorOf(error)),
+  )
   return [...errors, ...unstableErrors(parts, topics, found.unstable)]
 }
 
@@ -127,7 +133,7 @@ async function syncConfigs(
   return await states.configs.sync(parts, round).catch(error => [taskErrorOf(error)])
 }
 
-/** The source no longer has these offsets. The link leaves its copies in place, but lets them expire. */
+/** The source no longer has these offsets, so the link stops renewing its copies. */
 function release(parts: GroupOffsetsParts, group: string, rows: readonly GroupOffsetStatus[]): Promise<void> {
   const { states, desired, linkChanges, linkId } = parts
   return states.turns.run(group, async () => {

@@ -3,7 +3,7 @@
  * moved to the mirror on purpose, so the link overwrites a commit only if the group is known to belong to the primary.
  */
 import type { Uuid } from '../../../core/uuid.ts'
-import { isSelectedFor, parsePublishedFilters } from '../../config/name-filters.ts'
+import { isSelectedFor, parsePublishedFilters, type TopicType } from '../../config/name-filters.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { GroupSyncStates } from './group-sync-states.ts'
@@ -16,9 +16,12 @@ export interface StandbyCommitParts {
   readonly sides: () => PrimarySides
 }
 
+export const isSyncedByPeer = ({ peer }: PrimarySides, group: string, topicType: TopicType): boolean =>
+  isSelectedFor(parsePublishedFilters(peer?.groupFilters, 'groupFilters') ?? [], group, topicType)
+
 /** True if the peer copies the group's commits in this cluster's mirrors, so that the group may run on either side. */
-export const isSyncedBack = ({ peer }: PrimarySides, group: string): boolean =>
-  isSelectedFor(parsePublishedFilters(peer?.groupFilters, 'groupFilters') ?? [], group, 'REMOTE_MIRROR')
+export const isSyncedBack = (sides: PrimarySides, group: string): boolean =>
+  isSyncedByPeer(sides, group, 'REMOTE_MIRROR')
 
 /** For a group without members on this cluster. `here` is the offset that a client has committed. */
 export function isSuperseded(

@@ -25,7 +25,10 @@ export interface GroupToSync {
 }
 
 export interface WriteGroupParts
-  extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'undisturbed' | 'journal'> {
+  extends Pick<
+    EngineParts,
+    'destination' | 'admin' | 'desired' | 'linkChanges' | 'clock' | 'undisturbed' | 'journal' | 'logger'
+  > {
   readonly linkId: Uuid
   readonly kind: GroupKind
   /** The filters can change while a round runs. */

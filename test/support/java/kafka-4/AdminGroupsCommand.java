@@ -63,6 +63,7 @@ public final class AdminGroupsCommand implements Command {
                 yield answers;
             }
             case "delete" -> Outcome.each(admin.deleteConsumerGroups(Outcome.texts(args.get("groups"))).deletedGroups());
+            case "delete-share" -> Outcome.each(admin.deleteShareGroups(Outcome.texts(args.get("groups"))).deletedGroups());
             case "remove" -> Outcome.of(admin.removeMembersFromConsumerGroup(group, removal(args)).all());
             default -> throw new IllegalArgumentException(args.get("op").asText());
         };
