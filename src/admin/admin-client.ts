@@ -412,7 +412,7 @@ const reportQuery = ({ validateOnly }: ChangeOptions): Record<string, boolean | 
 
 const entriesOf = (configs: Configs): object[] => Object.entries(configs).map(([name, value]) => ({ name, value }))
 
-const updateBody = (updates: ConfigUpdates): object => ({
+export const updateBody = (updates: ConfigUpdates): object => ({
   data: Object.entries(updates).map(([name, value]) =>
     value === null ? { name, operation: 'DELETE' } : { name, value },
   ),

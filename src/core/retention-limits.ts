@@ -40,3 +40,14 @@ export function bytesAtRisk(extent: PartitionExtent, { retentionBytes }: Retenti
   const expired = endOffset > startOffset ? (keptOffset - startOffset) / (endOffset - startOffset) : 0
   return Math.max(0, Math.ceil(sizeBytes * expired), retentionBytes < 0 ? 0 : sizeBytes - retentionBytes)
 }
+
+/** The limits that a node applies to one partition of a mirror. They delete no record from `endOffset` on. */
+export interface BoundedRetention extends RetentionLimits {
+  readonly endOffset: number
+}
+
+/** True if a deletion that was decided under `decided` is still justified. */
+export const stillApplies = (decided: BoundedRetention, now: BoundedRetention | undefined): boolean =>
+  now?.retentionMs === decided.retentionMs &&
+  now.retentionBytes === decided.retentionBytes &&
+  now.endOffset >= decided.endOffset

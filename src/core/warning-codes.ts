@@ -41,6 +41,7 @@ export const warningCodes = {
   RECORDS_EXPORTED: 'The failover has exported and dropped the records beyond a consistent cut.',
   OPEN_TRANSACTIONS: 'The source has open transactions, or they could not be listed.',
   RETENTION_DELETES: 'Retention deletes records soon after the stop, or its effect is unknown.',
+  RECORDS_DELETED: "A change of a mirror's retention deletes records, or its effect is unknown.",
   TRUNCATION: 'A restore or repair truncates more than the divergent records, or exports them.',
   // Groups
   GROUPS_NOT_SYNCED: 'The offsets of some groups could not be synced.',

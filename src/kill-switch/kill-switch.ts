@@ -8,7 +8,6 @@ import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
 import { fetchLinkState } from '../host-cluster/link-state.ts'
 import { topicsWithoutRunningNodes } from '../host-cluster/running-nodes.ts'
 import { LinkConfigs } from '../link/config/link-configs.ts'
-import { copiedTopicConfigsOf } from '../link/config/topic-rules.ts'
 import { DesiredState } from '../link/state/desired-state.ts'
 import { keptDenyText, keptFenceAcls } from '../link/tasks/acls/fence-acls.ts'
 import { uncoveredGroupWarnings } from '../link/tasks/recovery/uncovered-groups.ts'
@@ -85,7 +84,6 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
         brokerIds: cluster.brokerIds,
         nodeIds,
         keepRetention: request.keepRetention || (mirror?.stopping?.keepsRetention ?? linkKeepsRetention ?? false),
-        syncedConfigs: link && copiedTopicConfigsOf(link.configs),
       })
       const retentionBytesAtRisk =
         plan &&

@@ -110,9 +110,8 @@ test('a producer with the same id is safe only with a higher epoch and a coordin
   )
 })
 
-test("a synced retention that was never recorded stays unlimited, and only an independent one gets the brokers' default", () => {
-  equal(plan({ syncedConfigs: new Set(['retention.ms', 'retention.bytes']) })?.configs.has('retention.bytes'), false)
-  equal(plan({ syncedConfigs: new Set() })?.configs.get('retention.bytes'), null)
+test('a retention that was never recorded stays unlimited', () => {
+  equal(plan({})?.configs.has('retention.bytes'), false)
 })
 
 test('the bytes at risk are those beyond the stricter of the two limits', () => {

@@ -21,8 +21,6 @@ export interface TopicFacts {
   /** The entries that are also an operator's or synced. */
   readonly keptAcls?: readonly FenceAcl[] | undefined
   readonly keepRetention: boolean
-  /** The topic configs that the mirror's link syncs. Undefined if the link is unknown. */
-  readonly syncedConfigs?: ReadonlySet<string> | undefined
 }
 
 export interface TopicPlan {
@@ -114,10 +112,10 @@ function isLeftOnNodes({ topic, mirror, brokerIds }: TopicFacts): boolean {
 /**
  * A value that an operator has already changed stays. Unknown retention stays unlimited, so that no data is deleted.
  */
-function restoredConfigs({ mirror, configs, keepRetention, syncedConfigs }: TopicFacts): Map<string, string | null> {
+function restoredConfigs({ mirror, configs, keepRetention }: TopicFacts): Map<string, string | null> {
   const keys = keepRetention || !mirror ? [SIZE_LIMIT] : [...fenceConfigs.keys()]
-  // The brokers' default may be shorter than the retention of the source, which the link was meant to copy.
-  const isUnknown = (key: string) => key !== SIZE_LIMIT && syncedConfigs?.has(key) && !mirror?.trueConfigs.has(key)
+  // The brokers' default may be shorter than the retention of the source.
+  const isUnknown = (key: string) => key !== SIZE_LIMIT && !mirror?.trueConfigs.has(key)
   const fenced = keys.filter(key => configs.get(key) === fenceConfigs.get(key) && !isUnknown(key))
   const ofForwarding = [...forwardingConfigs].filter(([key, value]) => mirror?.fence && configs.get(key) === value)
   return new Map(

@@ -30,6 +30,7 @@ import { MirrorFences } from './operations/mirror-fences.ts'
 import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
 import { createDiscoveredMirror, createMirror } from './operations/mirrors/create-mirror.ts'
 import { alterOwnRetention, fencedRetentionKeys } from './operations/mirrors/own-retention.ts'
+import { previewRetention } from './operations/mirrors/retention-change.ts'
 import { Reconciler } from './operations/reconciler.ts'
 import { readBatches } from './operations/restore/read-batches.ts'
 import { checkGroupOffsets } from './operations/stop/check-group-offsets.ts'
@@ -100,6 +101,7 @@ export class Engine implements api.LinkEngine {
   readonly deleteLink = this.#operation(deleteLink)
   readonly resetSecretKey = this.#operation(resetSecretKey)
   readonly adoptGroup = this.#operation(adoptGroup)
+  readonly previewRetention = this.#operation(previewRetention)
   readonly alterOwnRetention = this.#operation(alterOwnRetention)
   readonly fencedRetentionKeys = (topic: string) => (this.replayed ? fencedRetentionKeys(this.#context, topic) : [])
   readonly moveGroup = this.#operation(moveGroup)

@@ -1,7 +1,6 @@
 /** Starts what removes old data: whole segments by age and size, records by key. Called by both kinds of start. */
 import type { Clock } from '../core/clock.ts'
 import type { Logger } from '../core/logger.ts'
-import { linkRetentionGate } from '../destination/link-retention-gate.ts'
 import type { Engine } from '../link/index.ts'
 import type { Controller } from '../metadata/controller-port.ts'
 import { LogRetention } from '../replica/log-retention.ts'
@@ -23,10 +22,10 @@ export function startUpkeep(of: UpkeepOptions, startup: Startup): LogCleaning {
   const { settings, controller, replicas, engine, clock, logger } = of
   const retention = new LogRetention({
     replicas,
-    gate: linkRetentionGate(
-      (topicId, topic) => engine.writeStatus(topicId, topic),
-      topicId => engine.fences.trueConfigs(topicId),
-    ),
+    gate: {
+      isOrdinary: (topicId, topic) => engine.writeStatus(topicId, topic).kind === 'writable',
+      limitsOf: (...of) => engine.fences.retentionOf(...of),
+    },
     onRefused: (...of) => engine.fences.onRetentionRefused(...of),
     intervalMs: numberOf(settings, 'log.retention.check.interval.ms'),
     clock,

@@ -22,9 +22,9 @@ async function given(settings: { retentionMs: number; retentionBytes: number; de
   const partition = await bench.open({ settings: { deletes: true, ...settings, segmentBytes: 200 } })
   const gate = {
     allowed: true,
-    limits: undefined as RetentionLimits | undefined,
-    mayDelete: () => gate.allowed,
-    limitsOf: () => gate.limits,
+    limits: undefined as (RetentionLimits & { endOffset?: number }) | undefined,
+    isOrdinary: () => gate.allowed && !gate.limits,
+    limitsOf: () => (gate.allowed && gate.limits ? { endOffset: Number.POSITIVE_INFINITY, ...gate.limits } : undefined),
   }
   const replicas = { partitions: [partition], storageFailed: bench.storageFailed.bind(bench) }
   const { clock } = bench
@@ -132,7 +132,7 @@ test('when the wall clock jumps forward, age counts again after an hour, or when
       return apply(highWatermark, rules)
     }
     const replicas = { partitions: [partition], storageFailed: bench.storageFailed.bind(bench) }
-    const gate = { mayDelete: () => true, limitsOf: () => undefined }
+    const gate = { isOrdinary: () => true, limitsOf: () => undefined }
     const options = { replicas, gate, intervalMs: 30 * MINUTE_MS, clock: jumping, logger: silentLogger }
     const retention = new LogRetention({ ...options, onRefused: async () => {} })
     const check = async (ms: number) => {
@@ -184,4 +184,15 @@ test('a decision that is outdated when the second check ends is no incident', as
     await retention.close()
     await bench.close()
   }
+})
+
+test('retention deletes no record from its bound on', async () => {
+  const { bench, partition, gate, retention, advance } = await given({ retentionMs: 1, retentionBytes: 0 })
+  for (const endOffset of [0, 2]) {
+    gate.limits = { retentionMs: 1, retentionBytes: 0, endOffset }
+    await advance(6 * MINUTE_MS)
+    strictEqual(partition.log.logStartOffset, endOffset)
+  }
+  await retention.close()
+  await bench.close()
 })

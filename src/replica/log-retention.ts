@@ -1,6 +1,5 @@
 /** Periodically deletes old segments of led partitions, by `retention.ms` and `retention.bytes`. */
 
-import { isDeepStrictEqual } from 'node:util'
 import {
   CHECKED_BYTES,
   checkRetention,
@@ -12,7 +11,8 @@ import { repeat } from '../core/clock.ts'
 import { messageOf } from '../core/errors.ts'
 import type { RetentionEvidence } from '../core/evidence.ts'
 import type { Logger } from '../core/logger.ts'
-import type { RetentionLimits, RetentionRefusal } from '../core/retention-limits.ts'
+import type { RetentionRefusal } from '../core/retention-limits.ts'
+import { type BoundedRetention, stillApplies } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
 import { LogError } from '../log/log-error.ts'
 import { batchReader } from './log-batches.ts'
@@ -108,11 +108,13 @@ export class LogRetention {
   }
 
   /** Undefined if retention must delete nothing. */
-  #limitsOf({ topicId, topic, settings, unavailable }: Partition): RetentionLimits | undefined {
+  #limitsOf({ topicId, topic, index, settings, unavailable }: Partition): BoundedRetention | undefined {
     const { gate } = this.#options
-    const { retentionMs, retentionBytes } = gate.limitsOf(topicId) ?? settings
-    const isBounded = settings.deletes && (retentionMs >= 0 || retentionBytes >= 0)
-    return isBounded && !unavailable && gate.mayDelete(topicId, topic) ? { retentionMs, retentionBytes } : undefined
+    const { retentionMs, retentionBytes, deletes } = settings
+    if (!deletes || unavailable) return undefined
+    const own = { retentionMs, retentionBytes, endOffset: Number.POSITIVE_INFINITY }
+    const limits = gate.isOrdinary(topicId, topic) ? own : gate.limitsOf(topicId, index)
+    return limits && (limits.retentionMs >= 0 || limits.retentionBytes >= 0) ? limits : undefined
   }
 
   /** The decision can wait for a Kafka broker, so it is made outside the write queue. */
@@ -124,7 +126,7 @@ export class LogRetention {
     const isCurrent = (): boolean =>
       partition.leaderEpoch === leaderEpoch &&
       partition.truncations === truncations &&
-      isDeepStrictEqual(this.#limitsOf(partition), limits)
+      stillApplies(limits, this.#limitsOf(partition))
     const decision = await decide(partition, limits, nowMs)
     if (!decision) return
     const verdict = await this.#secondCheck(partition, { endOffset: decision.endOffset, limits, nowMs })
@@ -168,13 +170,17 @@ export class LogRetention {
 /** Undefined if nothing is to be deleted. */
 async function decide(
   partition: Partition,
-  limits: RetentionLimits,
+  { endOffset: bound, ...limits }: BoundedRetention,
   nowMs: number | undefined,
 ): Promise<Decision | undefined> {
   const { log, highWatermark } = partition
   const { isPartial } = log.tail
-  const ofSegments = isPartial ? undefined : await log.retentionEvidence(highWatermark, { nowMs, limits })
-  const endOffset = isPartial ? await expiredEnd(partition, limits, nowMs) : (ofSegments?.endOffset ?? 0)
+  const ofSegments = isPartial
+    ? undefined
+    : await log.retentionEvidence(Math.min(highWatermark, bound), { nowMs, limits })
+  const endOffset = isPartial
+    ? Math.min(bound, await expiredEnd(partition, limits, nowMs))
+    : (ofSegments?.endOffset ?? 0)
   // After a drop, the local segments say nothing about the records before them.
   return endOffset <= log.logStartOffset || log.tail.isPartial !== isPartial ? undefined : { endOffset, ofSegments }
 }

@@ -18,7 +18,10 @@ export const FILE_COMMANDS: readonly CommandRow[] = [
       { flags: '--check', text: 'like --dry-run, but exit with code 3 if there is a difference' },
       { flags: '--allow-promote', text: 'promote the mirrors that are declared as promoted' },
       { flags: '--allow-failover', text: 'fail over the mirrors that are declared as failed-over' },
-      { flags: '--allow-delete', text: 'delete the links and mirror topics that are declared as deleted' },
+      {
+        flags: '--allow-delete',
+        text: 'delete the links and mirror topics that are declared as deleted, and the records that a changed retention no longer keeps',
+      },
       { flags: '--timeout <time>', text: 'how long to wait for each state change (90s, 5m, 1h; default 5m)' },
     ],
     examples: ['apply -f links.yaml --dry-run', 'apply -f links.yaml'],

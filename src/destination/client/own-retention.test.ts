@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { expiredBelow } from '../../client/time-search.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
+import type { BoundedRetention } from '../../core/retention-limits.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { MirrorLog } from '../../link/ports/index.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
@@ -11,10 +12,6 @@ import { stateOf } from './append/leader-log.ts'
 import { applyOwnRetention, type OwnRetentionOptions } from './own-retention.ts'
 
 const NOW_MS = 10_000
-const defaults = new Map([
-  ['retention.ms', '5000'],
-  ['cleanup.policy', 'delete'],
-])
 
 /**
  * Partition 1 has a record for each timestamp, in batches of three, and grows during the search. Another node owns
@@ -22,7 +19,7 @@ const defaults = new Map([
  */
 async function raisedTo(
   timestamps: readonly number[],
-  configs: Record<string, string> | undefined,
+  configs: Partial<BoundedRetention> | undefined,
   { findsNothing = false, mistakenEnd = -1, incidents = [] as string[] } = {},
 ): Promise<number[]> {
   const raised: number[] = []
@@ -47,10 +44,9 @@ async function raisedTo(
   const read = (offset: number) => log.readBatches({ offset, maxBytes: 1 })
   const options: OwnRetentionOptions = {
     mirrors: () => [{ name: 'orders', topicId: ZERO_UUID, partitions: 2 }],
-    intendedConfigs: () => configs && new Map(Object.entries(configs)),
+    retentionOf: () => configs && { retentionMs: 5000, retentionBytes: -1, endOffset: 100, ...configs },
     destination: {
       leads: (_, partition) => partition === 1,
-      defaultTopicConfig: key => defaults.get(key),
       appender: {
         open: async (_, partition) => {
           opened.add(partition)
@@ -75,8 +71,9 @@ async function raisedTo(
   return raised
 }
 
-test('the owner deletes up to the first record within the intended or default retention.ms', async () => {
-  deepEqual(await raisedTo([1000, 6000, 9000, 2000], { 'retention.ms': '1000' }), [2])
+test('the owner deletes up to the first record within retention.ms, or up to its bound', async () => {
+  deepEqual(await raisedTo([1000, 2000, 3000], { endOffset: 2 }), [2])
+  deepEqual(await raisedTo([1000, 6000, 9000, 2000], { retentionMs: 1000 }), [2])
   deepEqual(await raisedTo([1000, 6000, 9000, 2000], {}), [1])
 })
 
@@ -102,10 +99,10 @@ test('the second check refuses a mistaken deletion, and reports that', async () 
   )
 })
 
-test('nothing is deleted with unlimited retention, compaction alone, unknown configs or no timestamps', async () => {
-  deepEqual(await raisedTo([1000], { 'retention.ms': '-1' }), [])
-  deepEqual(await raisedTo([1000], { 'retention.ms': '9223372036854775807' }), [])
-  deepEqual(await raisedTo([1000], { 'cleanup.policy': 'compact' }), [])
+test('nothing is deleted with unlimited retention, records that the source has, unknown configs or no timestamps', async () => {
+  deepEqual(await raisedTo([1000], { retentionMs: -1 }), [])
+  deepEqual(await raisedTo([1000], { retentionMs: 2 ** 63 }), [])
+  deepEqual(await raisedTo([1000], { endOffset: 0 }), [])
   deepEqual(await raisedTo([1000], undefined), [])
   deepEqual(await raisedTo([-1, 9000], {}), [])
 })

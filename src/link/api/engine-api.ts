@@ -5,6 +5,7 @@ import type { GroupSyncState } from '../../core/link-states.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { Warning } from '../../core/warnings.ts'
+import type { MirrorRetention } from '../config/mirror-retention.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { BatchesRequest, BatchesView } from './batches-api.ts'
 import type { ConsistencySetView, FailoverConsistency } from './consistency-api.ts'
@@ -93,6 +94,8 @@ export interface DefinitionRequest extends Pick<CreateLinkRequest, 'name' | 'con
   readonly newMirrors: readonly CreateMirrorRequest[]
   /** Topics of this cluster that the caller deletes before it creates the new mirrors. */
   readonly deletedTopics: ReadonlySet<string>
+  /** By mirror topic, the overrides that the caller sets on existing mirrors. */
+  readonly mirrorConfigs?: ReadonlyMap<string, ReadonlyMap<string, string>>
 }
 
 export interface LinkView {
@@ -227,6 +230,8 @@ export interface MirrorView {
   readonly traffic?: ProduceTraffic
   /** Present while clients can write to the mirror. It does not lower the health, because it may be a choice. */
   readonly fenceWarning?: string
+  /** Absent once the mirror has stopped. */
+  readonly retention?: MirrorRetention & { readonly description: string }
   readonly allowedActions: readonly string[]
   /** The errors that block a state transition, such as a promote. They are cleared when it succeeds. */
   readonly stateTransitionErrors: readonly {
@@ -427,6 +432,8 @@ export interface LinkEngine {
     changes: ReadonlyMap<string, string | null>,
     options: { validateOnly: boolean },
   ): Promise<void>
+  /** Warns of the records that these overrides would delete from a mirror. Null resets a config. */
+  previewRetention(topic: string, change: { readonly configs: ReadonlyMap<string, string | null> }): Promise<Warning[]>
   describeDefinition(link: string): LinkDefinition
   /** Changes nothing. Rejects if the properties are invalid, and returns an error or null for each new mirror. */
   checkDefinition(request: DefinitionRequest): Promise<CheckedDefinition>

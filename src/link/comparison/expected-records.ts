@@ -1,8 +1,6 @@
 /** Which records of its source a mirror must hold. What the operator has chosen to leave out is no difference. */
 import type { Clock } from '../../core/clock.ts'
 import { retentionLimits } from '../../core/retention-limits.ts'
-import type { LinkConfigs } from '../config/link-configs.ts'
-import { logStartFollowsSource } from '../config/topic-rules.ts'
 import type { Destination } from '../ports/index.ts'
 import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -17,8 +15,7 @@ export interface OwnRetention {
 
 export interface RetentionParts {
   readonly destination: Pick<Destination, 'appender'>
-  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
-  readonly configs: LinkConfigs
+  readonly topicConfigs: Pick<MirrorTopicConfigs, 'of' | 'retentionOf'>
   readonly clock: Clock
 }
 
@@ -27,13 +24,14 @@ export interface RetentionParts {
  * that a restore or reverse has made a mirror had a retention of its own before.
  */
 export function ownRetentionOf(
-  { destination, topicConfigs, configs, clock }: RetentionParts,
-  { topicId, state, history, convertedMs }: MirrorRecord,
+  { destination, topicConfigs, clock }: RetentionParts,
+  record: MirrorRecord,
 ): OwnRetention | undefined {
+  const { topicId, state, history, convertedMs } = record
   // Releases before 0.4.0 show that only in the history.
   const wasOrdinary =
     state !== 'STOPPED' && (convertedMs !== undefined || history.some(entry => isOrdinaryLog(entry.state)))
-  if (logStartFollowsSource(configs) && !wasOrdinary) return undefined
+  if (topicConfigs.retentionOf(record).keepsSourceRecords && !wasOrdinary) return undefined
   const policy = topicConfigs.of(topicId, 'cleanup.policy')?.value
   if (state !== 'STOPPED' && policy?.includes('delete') === false) return undefined
   const { retentionMs, retentionBytes } = retentionLimits(key => topicConfigs.of(topicId, key)?.value)

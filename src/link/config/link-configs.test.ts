@@ -9,7 +9,7 @@ import { declaredConfigs, parseDeclaredConfigs } from './declared-configs.ts'
 import { linkConfigKeys, linkConfigRows } from './link-config-rows.ts'
 import { LinkConfigs, parseLinkConfigs } from './link-configs.ts'
 import { parseStartOffsetSpec, startWarnings } from './start-offset-spec.ts'
-import { copiedTopicConfigs, isNeverMirrored, logStartFollowsSource } from './topic-rules.ts'
+import { copiedTopicConfigs, isNeverMirrored } from './topic-rules.ts'
 
 const parse = (configs: Record<string, string>) =>
   parseLinkConfigs(new Map(Object.entries({ 'bootstrap.servers': 'a:1', ...configs })))
@@ -240,11 +240,9 @@ test('start offsets are earliest, latest or a time', () => {
 test('which topics and configs a link owns', () => {
   const defaults = new LinkConfigs(new Map())
   equal(copiedTopicConfigs(defaults).has('retention.ms'), true)
-  equal(logStartFollowsSource(defaults), true)
   const independent = new LinkConfigs(new Map([['topic.config.sync.include', 'delete.retention.ms']]))
   equal(copiedTopicConfigs(independent).has('retention.ms'), false)
   equal(copiedTopicConfigs(independent).has('cleanup.policy'), true)
-  equal(logStartFollowsSource(independent), false)
   for (const name of [
     '__consumer_offsets',
     '__lockstep_state',

@@ -28,12 +28,6 @@ export function copiedTopicConfigsOf(overrides: LinkConfigs['overrides']): Reado
   return keys
 }
 
-/** The mirror's log start offset follows the source's only if the link syncs a retention config. */
-export function logStartFollowsSource(configs: LinkConfigs): boolean {
-  const include = configs.must('topic.config.sync.include')
-  return include.includes('retention.ms') || include.includes('retention.bytes')
-}
-
 const internalTopics: ReadonlySet<string> = new Set([
   '__consumer_offsets',
   '__transaction_state',

@@ -56,8 +56,6 @@ export interface PartitionOwner {
 
 /** Settings of the link that may change while the partition is mirrored. */
 export interface MirrorSettings {
-  /** The mirror's log start follows the source's. */
-  readonly followLogStart: boolean
   readonly truncationPolicy: 'fail' | 'truncate'
   /** How long a failure of the topic at the source is retried. */
   readonly retryTimeoutMs: number
@@ -78,6 +76,8 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly inCut?: () => HeldRange | undefined
   readonly gate: ProgressGate
   readonly owner: PartitionOwner
+  /** True if the mirror deletes what the source has deleted. */
+  readonly followsLogStart: () => boolean
   readonly settings: () => MirrorSettings
   readonly clock: Clock
   readonly random: Random
@@ -251,10 +251,10 @@ export class MirrorPartition implements FetchSink {
 
   /** Makes the log start offset follow the source's at once. Undefined if it does already. */
   releaseLogStart(): Promise<unknown> | undefined {
-    const { log, trail } = this.#options
+    const { log, trail, followsLogStart } = this.#options
     const offset = trail.release()
     const evidence = { reason: 'source_log_start', sourceLogStart: offset } as const
-    return offset > log.state().logStartOffset ? log.raiseLogStart(offset, evidence) : undefined
+    return offset > log.state().logStartOffset && followsLogStart() ? log.raiseLogStart(offset, evidence) : undefined
   }
 
   #responded(response: FetchedBatches): void {
@@ -325,12 +325,13 @@ export class MirrorPartition implements FetchSink {
 
   /** Raises the log start offset as far as the log allows. The next fetch raises it further. */
   #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<unknown> | undefined {
-    const { log, settings, trail, metrics } = this.#options
+    const { log, followsLogStart, trail, metrics } = this.#options
     const { logStartOffset, logEndOffset } = log.state()
-    const follows = settings().followLogStart && sourceLogStart > logStartOffset
-    const allowed = follows ? trail.allowed(sourceLogStart) : logStartOffset
-    metrics.trailsLogStart = follows && allowed < sourceLogStart
-    const target = Math.min(allowed, logEndOffset)
+    const hasOlder = sourceLogStart > logStartOffset
+    const follows = hasOlder && followsLogStart()
+    metrics.deletableEnd = hasOlder ? trail.allowed(sourceLogStart) : 0
+    metrics.trailsLogStart = follows && metrics.deletableEnd < sourceLogStart
+    const target = follows ? Math.min(metrics.deletableEnd, logEndOffset) : 0
     if (target <= logStartOffset) return undefined
     return log.raiseLogStart(
       target,
@@ -366,7 +367,7 @@ export class MirrorPartition implements FetchSink {
   ): Promise<SinkDecision> {
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
-    const { log, metrics, logger, settings } = this.#options
+    const { log, metrics, logger, followsLogStart } = this.#options
     const { earliest, latest } = transientError
     const { logEndOffset } = log.state()
     if (transientError.fetchOffset !== this.position().offset) return 'continue'
@@ -382,7 +383,7 @@ export class MirrorPartition implements FetchSink {
       this.#assertKeepsCut(earliest)
       const skipped = await skipDeleted(this.#repairParts, {
         earliest,
-        followLogStart: settings().followLogStart && !this.#keepsRecordsBelow(earliest),
+        followLogStart: followsLogStart() && !this.#keepsRecordsBelow(earliest),
         closeTransactions: next => this.#gaps.closeDeleted({ earliest, next }),
       })
       this.#fetchFrom = earliest

@@ -12,6 +12,7 @@ import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import { type HeldRange, heldRanges } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
+import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import type { StateJournal } from '../state/state-journal.ts'
@@ -37,6 +38,7 @@ export interface MirrorTopicOptions {
   readonly source: SourceCluster
   readonly destination: Destination
   readonly desired: DesiredState
+  readonly topicConfigs: Pick<MirrorTopicConfigs, 'retentionOf'>
   readonly journal: StateJournal
   readonly changes: MirrorChanges
   readonly incidents: IncidentCounts
@@ -238,6 +240,9 @@ export class MirrorTopic {
       gate: new ProgressGate(() => holds.progressLimit(record, partition)),
       owner,
       settings,
+      followsLogStart: () =>
+        this.#options.topicConfigs.retentionOf(desired.mirror(record.linkId, record.mirrorTopic) ?? record).origin ===
+        'SOURCE',
       clock,
       random,
       logger: this.#partitionLogger,

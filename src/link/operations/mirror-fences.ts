@@ -2,7 +2,7 @@
  * Provides the rest of the node with the write fences of mirrors. Every node can query them, and the link coordinator
  * also maintains them.
  */
-import type { RetentionRefusal } from '../../core/retention-limits.ts'
+import type { BoundedRetention, RetentionRefusal } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
 import type { FenceKind } from '../ports/index.ts'
@@ -71,6 +71,17 @@ export class MirrorFences extends FenceKeeper {
    */
   trueConfigs(topicId: Uuid): ReadonlyMap<string, string | null> | undefined {
     return this.#context.topicConfigs.intendedOf(topicId)
+  }
+
+  /** The retention that this node applies to a partition which it mirrors. Undefined if it must delete nothing. */
+  retentionOf(topicId: Uuid, partition: number): BoundedRetention | undefined {
+    const { desired, topicConfigs, runtime } = this.#context
+    const record = [...desired.mirrorsOfTopic(topicId)].find(({ state }) => state !== 'STOPPED')
+    if (!this.#isReplayed() || !record || !desired.link(record.linkId)) return undefined
+    const { retentionMs, retentionBytes, keepsSourceRecords } = topicConfigs.retentionOf(record)
+    if (retentionMs < 0 && retentionBytes < 0) return undefined
+    const deletableEnd = runtime(record.linkId)?.mirror(record.mirrorTopic)?.metrics[partition]?.deletableEnd ?? 0
+    return { retentionMs, retentionBytes, endOffset: keepsSourceRecords ? deletableEnd : Number.POSITIVE_INFINITY }
   }
 
   /** The kind of fence that the topic has, or had when its handover began. */

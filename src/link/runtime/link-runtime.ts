@@ -8,7 +8,6 @@ import type { TaskName } from '../api/task-rows.ts'
 import { connectionSettings, tunnelSettings } from '../config/connection-settings.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
-import { logStartFollowsSource } from '../config/topic-rules.ts'
 import { isInbound } from '../config/tunnel-configs.ts'
 import { LinkSets } from '../consistency/link-sets.ts'
 import { AuditQueue } from '../mirror/gaps/audit-queue.ts'
@@ -416,7 +415,6 @@ export class LinkRuntime {
 
 const mirrorSettingsOf = (configs: LinkConfigs): MirrorSettings => ({
   forwardsProduce: forwardsProduce(configs.overrides),
-  followLogStart: logStartFollowsSource(configs),
   truncationPolicy: configs.must('mirror.unclean.truncation.policy'),
   retryTimeoutMs: configs.must('cluster.link.retry.timeout.ms'),
 })

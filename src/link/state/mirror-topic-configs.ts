@@ -5,6 +5,12 @@
 import { isRaisedSegmentBytes } from '../../core/raised-segment-bytes.ts'
 import { keepsLess, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import {
+  isSetByOperator,
+  type MirrorRetention,
+  mirrorRetention,
+  type RetentionFacts,
+} from '../config/mirror-retention.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
@@ -13,6 +19,15 @@ import type { MirrorChanges } from './mirror-changes.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 
 const NO_KEYS: ReadonlySet<string> = new Set()
+const BY_AGE = ['retention.ms']
+
+/** What a request would change. */
+export interface RetentionChange {
+  /** The configs that the link would sync. */
+  readonly synced?: ReadonlySet<string>
+  /** The mirror's overrides. Null resets one. */
+  readonly configs?: ReadonlyMap<string, string | null>
+}
 
 export class MirrorTopicConfigs {
   readonly #desired: DesiredState
@@ -21,7 +36,7 @@ export class MirrorTopicConfigs {
   readonly #admin: () => DestinationAdmin
   /** The source configs of each topic's last sync. After a restart, the first round of the sync fills it again. */
   readonly #followed = new Map<Uuid, ReadonlyMap<string, string>>()
-  /** Source configs that a failover or its dry run has read since then. */
+  /** The source's retention as it was last read, also if the link does not sync it. */
   readonly #readForStop = new Map<Uuid, ReadonlyMap<string, string>>()
 
   constructor(parts: {
@@ -137,20 +152,60 @@ export class MirrorTopicConfigs {
     this.#readForStop.set(topicId, values)
   }
 
-  /**
-   * The overrides that keep a stop from applying a shorter retention than the source's. If the source's is unknown and
-   * this cluster's default cannot be relied on, retention becomes unlimited. A key that the link does not sync is left.
-   */
-  retentionOverrides({ linkId, topicId, trueConfigs }: MirrorRecord): Map<string, string> {
+  /** The mirror's retention, now or after a change. */
+  retentionOf(record: MirrorRecord, change?: RetentionChange): MirrorRetention {
+    return mirrorRetention(this.#retentionFacts(record, change))
+  }
+
+  /** The record's `copiedRetention` once the link syncs these configs. */
+  copiedRetention(record: MirrorRecord, synced: ReadonlySet<string>): Map<string, string> {
+    const copied = new Map(record.copiedRetention)
+    for (const key of RETENTION_KEYS.filter(each => this.#syncedOf(record).has(each) && !synced.has(each))) {
+      const { value, overridden } = this.of(record.topicId, key) ?? {}
+      if (overridden && value != null) copied.set(key, value)
+    }
+    return copied
+  }
+
+  #retentionFacts(record: MirrorRecord, { synced, configs }: RetentionChange = {}): RetentionFacts {
+    // Nodes that write through the client port know the brokers' defaults, but not the sizes of their segments.
+    const isClient = this.#destination.appender.comparison === 'record'
+    return {
+      synced: synced ?? this.#syncedOf(record),
+      configOf: key => {
+        const [config, value] = [this.of(record.topicId, key), configs?.get(key)]
+        return config && value !== undefined ? { value: value ?? config.inherited, overridden: value !== null } : config
+      },
+      copied: synced ? this.copiedRetention(record, synced) : record.copiedRetention,
+      keys: isClient ? BY_AGE : RETENTION_KEYS,
+      knowsDefaults: isClient || !this.#destination.fence,
+    }
+  }
+
+  #syncedOf({ linkId }: MirrorRecord): ReadonlySet<string> {
     const link = this.#desired.link(linkId)
+    return link ? copiedTopicConfigsOf(link.configs) : NO_KEYS
+  }
+
+  /**
+   * The overrides that keep a stop from applying a shorter retention than the source's, unless the operator has set it.
+   * If the source's is unknown and the topic's value cannot be relied on, retention becomes unlimited.
+   */
+  retentionOverrides(record: MirrorRecord): Map<string, string> {
+    const { topicId, trueConfigs } = record
+    const facts = this.#retentionFacts(record)
     const overrides = new Map<string, string>()
     for (const key of RETENTION_KEYS) {
       const { value, overridden } = this.of(topicId, key) ?? {}
-      if (!link || !copiedTopicConfigsOf(link.configs).has(key) || value == null) continue
-      const lastSynced = overridden ? value : (this.#followed.get(topicId)?.get(key) ?? trueConfigs.get(key))
-      const atSource = this.#readForStop.get(topicId)?.get(key) ?? lastSynced
-      if (!overridden && this.#destination.needsOverride(key, value)) overrides.set(key, atSource ?? '-1')
-      else if (atSource !== undefined && keepsLess(value, atSource)) overrides.set(key, atSource)
+      if (value == null || isSetByOperator(facts, key)) continue
+      const read = this.#readForStop.get(topicId)?.get(key)
+      if (facts.synced.has(key)) {
+        const atSource = read ?? (overridden ? value : (this.#followed.get(topicId)?.get(key) ?? trueConfigs.get(key)))
+        if (!overridden && this.#destination.needsOverride(key, value)) overrides.set(key, atSource ?? '-1')
+        else if (atSource !== undefined && keepsLess(value, atSource)) overrides.set(key, atSource)
+      } else if (!overridden && !facts.knowsDefaults)
+        overrides.set(key, (mirrorRetention(facts).origin === 'SOURCE' && read) || '-1')
+      else if (keepsLess(value, read ?? '-1')) overrides.set(key, read ?? '-1')
     }
     return overrides
   }

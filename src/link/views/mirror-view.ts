@@ -12,6 +12,7 @@ import type {
   MirrorView,
   ReversalView,
 } from '../api/engine-api.ts'
+import { retentionText } from '../config/mirror-retention.ts'
 import { conditionOf } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
@@ -35,7 +36,7 @@ import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
 import { produceTraffic } from './traffic-view.ts'
 
-export type ViewParts = HealthParts & Pick<OperationContext, 'throttledCreations'>
+export type ViewParts = HealthParts & Pick<OperationContext, 'throttledCreations' | 'topicConfigs'>
 
 export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView {
   const live = liveOf(context, record)
@@ -43,6 +44,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
   const lags = lagViews(context, record)
   const firstFailure = record.failures[0]
   const traffic = produceTraffic(context, record, live)
+  const retention = record.state === 'STOPPED' ? undefined : context.topicConfigs.retentionOf(record)
   const fenceWarning = record.state === 'STOPPED' ? undefined : context.destination.fence?.weakness(record.mirrorTopic)
   return {
     ...shownMirror(context, record, live),
@@ -57,6 +59,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     deleteRetentionRatio: deleteRetentionRatio(context, record, live),
     ...(traffic && { traffic }),
     ...(fenceWarning !== undefined && { fenceWarning }),
+    ...(retention && { retention: { ...retention, description: retentionText(retention) } }),
     ...actionsOf(context, record),
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({

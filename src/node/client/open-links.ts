@@ -7,7 +7,6 @@ import { type ClientDestination, openClientDestination } from '../../destination
 import type { Members, Membership } from '../../destination/client/members/members.ts'
 import { openMembers } from '../../destination/client/members/open-members.ts'
 import { startOwnRetention } from '../../destination/client/own-retention.ts'
-import { linkRetentionGate } from '../../destination/link-retention-gate.ts'
 import type { Engine, EngineOptions } from '../../link/index.ts'
 import type { Destination, DestinationTopic } from '../../link/ports/index.ts'
 import { NodeCallService } from '../calls/node-call-service.ts'
@@ -86,8 +85,8 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
   const retention = startOwnRetention({
     ...shared,
     destination,
-    mirrors: () => mirrorsWithOwnRetention(engine, destination),
-    intendedConfigs: topicId => engine.fences.trueConfigs(topicId),
+    mirrors: () => activeMirrors(engine, destination),
+    retentionOf: (...of) => engine.fences.retentionOf(...of),
     onRefused: (...of) => engine.fences.onRetentionRefused(...of),
   })
   startup.onStop('retention', async () => retention.cancel())
@@ -97,12 +96,7 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
   return { ...opened, members, destination, forwarding, nodeCalls }
 }
 
-function mirrorsWithOwnRetention(engine: Engine, destination: Destination): DestinationTopic[] {
-  const { mayDelete } = linkRetentionGate(
-    (topicId, topic) => engine.writeStatus(topicId, topic),
-    () => undefined,
+const activeMirrors = (engine: Engine, destination: Destination): DestinationTopic[] =>
+  (engine.replayed ? engine.listMirrors({ link: undefined, status: 'ACTIVE' }) : []).flatMap(
+    mirror => destination.topic(mirror.mirrorTopicName) ?? [],
   )
-  return (engine.replayed ? engine.listMirrors({ link: undefined, status: 'ACTIVE' }) : [])
-    .flatMap(mirror => destination.topic(mirror.mirrorTopicName) ?? [])
-    .filter(({ topicId, name }) => mayDelete(topicId, name))
-}

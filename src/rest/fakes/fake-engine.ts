@@ -91,6 +91,10 @@ export class FakeEngine implements LinkEngine {
 
   fencedRetentionKeys = (_topic: string): readonly string[] => []
 
+  async previewRetention() {
+    return []
+  }
+
   async alterOwnRetention(...request: Parameters<LinkEngine['alterOwnRetention']>) {
     this.#record('alterOwnRetention', ...request)
   }

@@ -35,7 +35,10 @@ export function linkDefinitionRoutes(app: RestApp, context: RestContext): void {
       const { name, configs } = createRequest(request.params.link_name, request.body)
       const newMirrors = request.body.new_mirrors.map(mirrorRequest)
       const deletedTopics = new Set(request.body.deleted_topics)
-      const checked = await context.engine.checkDefinition({ name, configs, newMirrors, deletedTopics })
+      const mirrorConfigs = new Map(
+        request.body.mirror_configs?.map(one => [one.mirror_topic_name, new Map(Object.entries(one.configs))]),
+      )
+      const checked = await context.engine.checkDefinition({ name, configs, newMirrors, deletedTopics, mirrorConfigs })
       const prefix = checked.configs.get('cluster.link.prefix') ?? ''
       for (const { sourceTopicName } of newMirrors)
         admit(context, request, [{ operation: 'create', resource: 'topic', name: prefix + sourceTopicName }])

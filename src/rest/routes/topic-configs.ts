@@ -7,8 +7,10 @@ import { operationsOf } from '../operation.ts'
 import { describeCluster, topicNeed } from '../ports.ts'
 import { resourceName, segment } from '../resource-urls.ts'
 import { AlterConfigsBody, SetConfigBody, TopicConfigData, TopicConfigDataList } from '../schemas/configs.ts'
-import { ClusterParams, Flag, listOf, TopicParams } from '../schemas/envelope.ts'
+import { ClusterParams, commonErrors, Flag, listOf, TopicParams } from '../schemas/envelope.ts'
+import { LinkReport } from '../schemas/links.ts'
 import { existingTopic } from './topics.ts'
+import { warningData } from './warning-data.ts'
 
 const operation = operationsOf('topics')
 const TOPICS = '/kafka/v3/clusters/:cluster_id/topics'
@@ -87,10 +89,16 @@ type List = TopicConfigDataList
 function batchRoute(app: RestApp, context: RestContext): void {
   app.post(
     `${ROOT}::alter`,
-    operation('Change topic configs atomically', TopicParams, 204, {
-      querystring: Type.Object({ validate_only: Flag }),
-      body: AlterConfigsBody,
-    }),
+    {
+      schema: {
+        summary: 'Change topic configs atomically',
+        tags: ['topics'],
+        params: TopicParams,
+        querystring: Type.Object({ validate_only: Flag, report: Flag }),
+        body: AlterConfigsBody,
+        response: { 200: LinkReport, 204: Type.Null(), ...commonErrors },
+      },
+    },
     async (request, reply) => {
       const { body, query } = request
       const topic = request.params.topic_name
@@ -100,8 +108,11 @@ function batchRoute(app: RestApp, context: RestContext): void {
         changeOf({ name, value: value ?? null, operation: operation ?? 'SET' }),
       )
       const validateOnly = query.validate_only === 'true' || body.validate_only === true
+      const configs = new Map(changes.map(({ name, operation, value }) => [name, operation === 'SET' ? value : null]))
+      const warnings =
+        query.report === 'true' && context.engine.ready ? await context.engine.previewRetention(topic, { configs }) : []
       await alterConfigs(context, topic, changes, { validateOnly })
-      return reply.status(204).send(null)
+      return query.report === 'true' ? reply.send(warningData(warnings)) : reply.status(204).send(null)
     },
   )
 }

@@ -16,6 +16,10 @@ export const CheckDefinitionBody = Type.Object(
     new_mirrors: Type.Array(CreateMirrorBody),
     /** Topics of this cluster that the caller deletes before it creates the new mirrors. */
     deleted_topics: Type.Optional(Type.Array(Type.String())),
+    /** The overrides that the caller sets on existing mirrors. */
+    mirror_configs: Type.Optional(
+      Type.Array(Type.Object({ mirror_topic_name: Type.String(), configs: Type.Record(Type.String(), Type.String()) })),
+    ),
   },
   { additionalProperties: false },
 )
@@ -24,7 +28,7 @@ export const CheckedDefinitionData = Type.Object({
   ...LinkDefinitionData.properties,
   /** Why each of `new_mirrors` cannot be created, or null. */
   mirror_errors: Type.Array(nullable(Type.String())),
-  /** In client mode: whether each new mirror can be exact, and what it costs. */
+  /** The records that `mirror_configs` would delete. In client mode also whether each new mirror can be exact, and what it costs. */
   mirror_previews: Type.Optional(Type.Array(Type.String())),
   /** The warning code of each of `mirror_previews`. Absent if an earlier release responds. */
   mirror_preview_codes: Type.Optional(Type.Array(Type.String())),

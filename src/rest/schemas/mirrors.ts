@@ -91,6 +91,17 @@ export const MirrorData = item('KafkaMirrorData', {
   ...lagFields,
   /** Only in client mode, while clients can write to the mirror. It names the cause and the remedy. */
   write_fence_warning: Type.Optional(Type.String()),
+  /** What deletes the mirror's records. Absent once it has stopped. A limit of -1 does not apply. */
+  retention: Type.Optional(
+    Type.Object({
+      /** SOURCE, MIRROR, DEFAULT or UNKNOWN. */
+      origin: Type.String(),
+      retention_ms: Type.Number(),
+      retention_bytes: Type.Number(),
+      keeps_source_records: Type.Boolean(),
+      description: Type.String(),
+    }),
+  ),
   /**
    * Only while the link forwards produce requests, and until the mirror has stopped. Unknown values are null, for
    * example after a restart or while the mirror lags. The rates are averages over at most the last minute.

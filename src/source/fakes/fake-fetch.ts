@@ -60,6 +60,7 @@ export type FetchHook = (requested: FetchedPartition) => FetchOverride | undefin
 export interface FetchOverride {
   readonly errorCode?: number
   readonly preferredReadReplica?: number
+  readonly logStart?: number
   readonly throttleTimeMs?: number
   /** Served by this broker although it does not lead. */
   readonly serve?: true
@@ -164,7 +165,7 @@ function partitionOut(
     errorCode: 0,
     highWatermark: BigInt(found.end),
     lastStableOffset: BigInt(found.end),
-    logStartOffset: BigInt(found.logStart),
+    logStartOffset: BigInt(override?.logStart ?? found.logStart),
     abortedTransactions: null,
     records: entriesOf(fetchOffset, end),
     ...(found.transactional && transactionalPart(found.transactional, requested)),

@@ -125,6 +125,21 @@ test('an offset that only the other replica lacks is asked of the leader again',
   await until(() => sink.offset === 5)
 })
 
+test("a follower's log start offset counts only once the leader has it too", async t => {
+  const { kafka, source, until } = await startBench(t, { brokers: 2 })
+  kafka.addTopic('orders', [1])
+  kafka.append('orders', 0, 15)
+  let ofLeader = 2
+  kafka.onFetch = ({ brokerId }) =>
+    brokerId === 1 ? { preferredReadReplica: 2, logStart: ofLeader } : { serve: true, logStart: 10 }
+  const sink = new FakeSink({ offset: 10, lastSourceEpoch: 1 })
+  source.fetcher.start('orders', 0, sink)
+  await until(() => sink.offset === 15)
+  assert.deepEqual(new Set(sink.batches.map(({ logStartOffset }) => logStartOffset)), new Set([2]))
+  ofLeader = 10
+  await until(() => sink.batches.at(-1)?.logStartOffset === 10)
+})
+
 test('a replica that dies sends its readers back to the leader', async t => {
   const { kafka, source, until } = await startBench(t, { brokers: 2 })
   kafka.addTopic('orders', [1])

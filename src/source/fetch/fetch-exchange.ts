@@ -50,11 +50,15 @@ interface BatchesOptions extends Pick<FetchedBatches, 'release' | 'unchangedAtMs
 /** Converts a partition's response for its sink. Throws RangeError on an offset beyond 2^53. */
 export function batchesOf(
   response: PartitionResponse,
-  requested: Omit<RequestedPartition, 'partition'>,
+  requested: Omit<RequestedPartition, 'partition'> & {
+    readonly partition: TopicPartition & Partial<Pick<PartitionFetch, 'leaderLogStart'>>
+  },
   { brokerId, sentMs, receivedMs }: { readonly brokerId: number } & Pick<FetchedBatches, 'sentMs' | 'receivedMs'>,
   { isolation, release, unchangedAtMs }: BatchesOptions,
 ): FetchedBatches {
   const records = response.records ?? EMPTY
+  const isFromLeader = brokerId === requested.route.leader
+  const logStartOffset = offsetFromWire(response.logStartOffset)
   return {
     records,
     abortedBatches: abortedBatchesOf(records, response.abortedTransactions),
@@ -62,10 +66,13 @@ export function batchesOf(
     highWatermark: offsetFromWire(response.highWatermark),
     lastStableOffset: offsetFromWire(response.lastStableOffset),
     readableEnd: isolation === 'read_committed' ? offsetFromWire(response.lastStableOffset) : undefined,
-    logStartOffset: offsetFromWire(response.logStartOffset),
+    // Each replica applies retention by itself, so a follower can have deleted records that the leader still serves.
+    logStartOffset: isFromLeader
+      ? logStartOffset
+      : Math.min(logStartOffset, requested.partition.leaderLogStart?.offset ?? 0),
     leaderEpoch: requested.route.leaderEpoch,
     replica: brokerId,
-    isFromLeader: brokerId === requested.route.leader,
+    isFromLeader,
     unchangedAtMs,
     sentMs,
     receivedMs,

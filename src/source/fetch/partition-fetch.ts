@@ -47,6 +47,8 @@ export class PartitionFetch {
   route: Route | undefined
   /** The preferred read replica that the leader returned, and when that expires (KIP-392). */
   readReplica: { readonly brokerId: number; readonly untilMs: number } | undefined
+  /** As of the leader's last redirect to a follower. */
+  leaderLogStart = { offset: 0, timeMs: 0 }
   /** The connection and leader epoch for which the divergence check has run. */
   checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
   /** That check compares batches, because epochs are unavailable. */

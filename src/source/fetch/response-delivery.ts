@@ -36,6 +36,9 @@ export interface ResponseDeliveryOptions {
 /** A response without a change is delivered if the last one is this old. */
 export const SILENCE_MS_MAX = 1000
 
+/** While a follower's log start offset is ahead of the leader's, the partition returns to the leader this often. */
+const LEADER_CHECK_MS = 5000
+
 /** Does not wait for the sinks. A partition with nothing to report stays in its slot's fetches. */
 export class ResponseDelivery {
   readonly #options: ResponseDeliveryOptions
@@ -87,13 +90,18 @@ export class ResponseDelivery {
     if (part?.errorCode !== ErrorCode.NONE || this.#isRedirect(part, brokerId)) {
       response.take(partition)
       if (!part) outcomes.leftOut(partition, `Fetch of broker ${brokerId}`)
-      else if (part.errorCode === ErrorCode.NONE) this.#redirect(partition, part.preferredReadReplica, brokerId)
+      else if (part.errorCode === ErrorCode.NONE) this.#redirect(partition, part, brokerId)
       else outcomes.errorCode(partition, part.errorCode, { fetchOffset, brokerId })
       return undefined
     }
     try {
       const unchangedAtMs = requested.sinceMs <= response.previousSentMs ? response.previousSentMs : undefined
       const batches = batchesOf(part, requested, response, { isolation, release, unchangedAtMs })
+      if (
+        part.logStartOffset > batches.logStartOffset &&
+        response.receivedMs - partition.leaderLogStart.timeMs >= LEADER_CHECK_MS
+      )
+        partition.readReplica = undefined
       partition.recovered()
       return batches.records.length > 0 || partition.awaitsResponse || isNews(partition, batches) ? batches : undefined
     } catch (error) {
@@ -108,9 +116,14 @@ export class ResponseDelivery {
     return preferredReadReplica >= 0 && preferredReadReplica !== brokerId && (records?.length ?? 0) === 0
   }
 
-  #redirect(partition: PartitionFetch, replica: number, brokerId: number): void {
+  #redirect(
+    partition: PartitionFetch,
+    { preferredReadReplica: replica, logStartOffset }: PartitionResponse,
+    brokerId: number,
+  ): void {
     const { pool, outcomes, clock, redirectMaxAgeMs } = this.#options
     if (pool.broker(replica)) {
+      partition.leaderLogStart = { offset: Number(logStartOffset), timeMs: clock.monotonicMs() }
       partition.readReplica = { brokerId: replica, untilMs: clock.monotonicMs() + redirectMaxAgeMs }
       outcomes.proceed(partition)
     } else {

@@ -36,6 +36,9 @@ interface Change {
 /** A node returns 503 while it starts. */
 const STARTUP_MS = 30_000
 
+const KEEP_RECORDS =
+  'To keep these records, put the present settings into the file (lockstep export). To delete them, add --allow-delete.'
+
 export const applyLinks: CommandAction<Options> = async (context, _args, options) => {
   const isDry = Boolean(options.dryRun || options.check)
   const timeoutMs = lengthOfTime('--timeout', options.timeout ?? '5m')
@@ -46,7 +49,18 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
     mustBeReachable: true,
   })
   const changes = plans.flatMap(changesIn)
-  const unconfirmed = missingFlags(changes, options)
+  const previewCodes = new Map(
+    plans.flatMap(({ previews }) =>
+      (previews?.mirror_previews ?? []).map(
+        (text, index) => [text, previews?.mirror_preview_codes?.[index] ?? ''] as const,
+      ),
+    ),
+  )
+  const codes = new Map([...previewCodes, ...plans.flatMap(plan => plan.linkCodes ?? [])])
+  const deletions = [...codes].flatMap(([text, code]) =>
+    code === 'RECORDS_DELETED' && !options.allowDelete ? text : [],
+  )
+  const unconfirmed = [...missingFlags(changes, options), ...(deletions.length > 0 ? [...deletions, KEEP_RECORDS] : [])]
   const blockers = isDry ? problems : [...problems, ...unconfirmed]
   if (blockers.length > 0)
     throw new Error(problemList('the file cannot be applied, and nothing was changed:', blockers))
@@ -58,16 +72,8 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
       )
   if (!isDry) await execute(context.admin, plans, timeoutMs)
   const failures = plans.flatMap(plan => plan.failures)
-  const previewCodes = new Map(
-    plans.flatMap(({ previews }) =>
-      (previews?.mirror_previews ?? []).map(
-        (text, index) => [text, previews?.mirror_preview_codes?.[index] ?? ''] as const,
-      ),
-    ),
-  )
-  const codes = new Map([...previewCodes, ...plans.flatMap(plan => plan.linkCodes ?? [])])
   const ofPlans = plans.flatMap(plan => [...plan.warnings, ...(plan.setOutcomes ?? [])])
-  const warnings = [...new Set([...previewCodes.keys(), ...ofPlans]), ...unconfirmed]
+  const warnings = [...new Set([...previewCodes.keys(), ...ofPlans, ...unconfirmed])]
   printReport(context, {
     lines: failures.length > 0 && !isDry ? [] : [summaryOf(changes.length, isDry)],
     data: { dry_run: isDry, changes, failures },

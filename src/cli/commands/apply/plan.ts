@@ -12,6 +12,7 @@ import { RestFailure } from '../../../admin/rest-failure.ts'
 import { forEachBounded } from '../../../core/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
+import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
 import type { TopicConfigDataList } from '../../../rest/schemas/configs.ts'
 import { setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
 import type { CheckedDefinitionData, LinkDefinitionData } from '../../../rest/schemas/link-definition.ts'
@@ -202,7 +203,14 @@ async function checkDefinition(
   // Nodes of earlier releases refuse the field, so it is sent only where it can change the result.
   const mayReuse = (deleted: string): boolean => added.some(({ topic }) => deleted.endsWith(topic))
   const relevant = [...deletedTopics].filter(topic => configs[AUTO_CREATE]?.toLowerCase() === 'true' || mayReuse(topic))
+  const retained = declared.filter(keepsMirroring).flatMap(({ topic, configs: own }) => {
+    const mirror = mirrors.get(topic)
+    return mirror?.retention && RETENTION_KEYS.some(key => key in own)
+      ? { mirror_topic_name: mirror.mirror_topic_name, configs: own }
+      : []
+  })
   const body = {
+    mirror_configs: retained.length > 0 ? retained : undefined,
     ...linkBody({ configs }),
     new_mirrors: added.map(mirror => mirrorBody(mirror.topic, mirror)),
     deleted_topics: relevant.length > 0 ? relevant : undefined,

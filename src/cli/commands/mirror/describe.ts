@@ -70,6 +70,8 @@ const TRAFFIC: Column<Row> = {
   value: row => ({ ...row.mirror.produce_traffic }),
 }
 
+const RETENTION: Column<Row> = { heading: 'Retention', key: 'retention', value: row => ({ ...row.mirror.retention }) }
+
 const HEALTH: readonly Column<Row>[] = [
   { heading: 'Health', key: 'health', value: row => mirrorHealthOf(row.mirror).health },
   { heading: 'Reasons', key: 'health_reasons', value: row => structuredClone(row.mirror.health_reasons) },
@@ -83,6 +85,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   if (context.format === 'human' && context.terminal.outIsScreen) columns.push(TIME_LAG)
   if (mirror.catch_up && context.format !== 'human') columns.push(CATCH_UP)
   if (mirror.produce_traffic && context.format !== 'human') columns.push(TRAFFIC)
+  if (mirror.retention && context.format !== 'human') columns.push(RETENTION)
   if (context.format !== 'human') columns.push(...HEALTH)
   printRows(context, rows, { columns, empty: '' })
   if (context.format !== 'human') return warnOfUnfenced(context, [mirror])
@@ -101,6 +104,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   }
   const isShown = (text: string): boolean =>
     reasons.some(({ message }) => message.includes(text) || text.includes(message))
+  if (mirror.retention) note(`Retention: ${mirror.retention.description}`)
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
   if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic, durationText))
   for (const { partition, reason } of lags)

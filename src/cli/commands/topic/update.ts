@@ -1,6 +1,10 @@
 /**
  * `lockstep topic update` and `lockstep mirror update`: configs of a topic; what a link syncs is refused by the node.
  */
+
+import { updateBody } from '../../../admin/admin-client.ts'
+import { topicPath } from '../../../admin/resource-paths.ts'
+import type { LinkReport } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { configChanges, locating, type UpdateOptions } from '../../config-option.ts'
 import { printReport } from '../../output.ts'
@@ -9,10 +13,17 @@ export const updateTopic: CommandAction<UpdateOptions & { link?: string }> = asy
   const isDry = options.dryRun === true
   const { changes, origins } = configChanges(options)
   if (options.link !== undefined) await context.admin.describeMirror(options.link, name)
-  const request = context.admin.alterTopicConfigs(name, changes, { validateOnly: options.dryRun })
-  await locating(origins, request)
+  const body = { ...updateBody(changes), validate_only: options.dryRun }
+  // Nodes of earlier releases return no report.
+  const request = context.admin.rest.post<LinkReport | undefined>(`${topicPath(name)}/configs:alter`, {
+    body,
+    query: { report: true },
+  })
+  const report = await locating(origins, request)
   printReport(context, {
     lines: [`${isDry ? '[DRY RUN] Would update' : 'Updated'} topic "${name}".`],
     data: { topic_name: name, dry_run: isDry },
+    warnings: report?.warnings,
+    codes: report?.warning_codes,
   })
 }

@@ -41,7 +41,7 @@ export interface GapGuardOptions extends RepairParts {
   readonly audits: AuditQueue
   /** The strictest settings that the mirror topic has had. The source's may have been relaxed after a loss. */
   readonly compaction: () => Compaction
-  readonly settings: () => { readonly followLogStart: boolean }
+  readonly followsLogStart: () => boolean
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -203,13 +203,12 @@ export class GapGuard {
 
   /** Aborts the transactions that may have ended between the mirror's log end and `next`, which the source deleted. */
   async closeDeleted({ earliest, next }: { earliest: number; next: number }): Promise<void> {
-    const { copies, ledger, clock, compaction, settings, report } = this.#options
+    const { copies, ledger, clock, compaction, followsLogStart, report } = this.#options
     const state = copies.log.state()
     const { logStartOffset, logEndOffset, leaderEpoch } = state
     // An empty log restarts at `next` without its producers.
     if (logStartOffset === logEndOffset) return
-    if (compaction().isCompacted && !settings().followLogStart)
-      await report('lost_tombstone', unknownKeysMessage(earliest))
+    if (compaction().isCompacted && !followsLogStart()) await report('lost_tombstone', unknownKeysMessage(earliest))
     if (copies.log.openTransactions().length === 0) return
     const scan = new LogScan(copies, earliest, Buffer.alloc(0))
     const markers = await this.#queued(0, () => findLostMarkers(scan, { deletedTo: next, mayHaveExpired: true }))
@@ -318,9 +317,9 @@ export class GapGuard {
   }
 
   #keysToCheck(isCompacted: boolean): AuditRequest['keys'] {
-    const { copies, settings } = this.#options
+    const { copies, followsLogStart } = this.#options
     const { logStartOffset, logEndOffset } = copies.log.state()
-    if (isCompacted) return settings().followLogStart ? 'shared' : 'all'
+    if (isCompacted) return followsLogStart() ? 'shared' : 'all'
     return logEndOffset - logStartOffset <= uncompactedOffsetsMax ? 'shared' : 'none'
   }
 

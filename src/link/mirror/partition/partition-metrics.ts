@@ -89,6 +89,8 @@ export class PartitionMetrics {
   trailsLogStart = false
   sourceLeaderEpoch: number | undefined
   sourceLogStart = 0
+  /** The source has deleted the records below this offset, and no failover needs them. */
+  deletableEnd = 0
   cannotRefillCut = false
   /** Receives the appended batches while the link coordinator looks for a consistent cut. */
   onAppended: ((batches: Buffer) => void) | undefined

@@ -28,6 +28,7 @@ import { type CutoverLink, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from '.
 import { checkSourceTopics } from './drain.ts'
 import { checkForwarding } from './forwarding-check.ts'
 import { checkSchemas } from './schema-checks.ts'
+import { checkSourceOnly } from './source-only-records.ts'
 import { checkTransactions } from './transaction-check.ts'
 import { checkTransactionalIds } from './transactional-ids-check.ts'
 import { OBSERVATION_MS, OBSERVING_TIMEOUT_MS_MIN } from './writer-pace.ts'
@@ -92,6 +93,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ...(await checkMirrors(link, await preview)),
       // The dry run of the promote has refused a mirror whose records fail.
       ...(await recordFindings(link.comparison, link)).filter(({ status }) => status !== 'FAILED'),
+      ...(await checkSourceOnly(link)),
       ...checkHandOver(await preview),
       ...(await sourceTopics),
     ]),

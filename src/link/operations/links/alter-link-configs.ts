@@ -8,12 +8,14 @@ import { linkError } from '../../api/errors.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
-import { logStartFollowsSource } from '../../config/topic-rules.ts'
+import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import { checkSetChanges } from '../../consistency/cut-guards.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type AcceptingContext, acceptLogStarts } from '../mirrors/accept-log-starts.ts'
+import { deletionWarnings } from '../mirrors/retention-change.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
@@ -38,7 +40,14 @@ export async function alterLinkConfigs(
   const decide = (current: LinkRecord): Decided => decided(current, changesTo(current), context)
   let altered = decide(link)
   await assertNodesSupport(context, altered.configs.overrides, link.configs)
+  const synced = copiedTopicConfigs(altered.configs)
+  const mirrors = context.desired.mirrorsOf(link.linkId).filter(isComparable)
+  const deletions = (await mapAll(mirrors, record => deletionWarnings(context, record, { synced }))).flat()
   if (!options.validateOnly) {
+    const keepsSourceRecords = (record: MirrorRecord): boolean =>
+      context.topicConfigs.retentionOf(record).keepsSourceRecords
+    const limited = mirrors.filter(record => !keepsSourceRecords(record))
+    await mapAll(mirrors, record => recordCopiedRetention(context, record, synced))
     const updated = await context.linkChanges.update(link.linkId, current => {
       altered = decide(current)
       return isSame(current.configs, altered.configs.overrides)
@@ -49,23 +58,33 @@ export async function alterLinkConfigs(
     const keys = changesTo(link).map(({ name }) => name)
     context.logger.info('link properties changed', { link: link.name, keys, cleared: altered.cleared })
     await context.reconcile()
-    if (logStartFollowsSource(altered.configs) && !logStartFollowsSource(new LinkConfigs(link.configs)))
-      await acceptOwnRetention(context, link)
+    await acceptOwnRetention(context, limited.filter(keepsSourceRecords))
   }
   const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
   return {
-    warnings: [...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...previews],
+    warnings: [...deletions, ...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...previews],
     cleared: altered.cleared,
   }
+}
+
+/** Must precede the link's change. Afterwards, a value of the source would pass for a limit that the operator has set. */
+async function recordCopiedRetention(
+  { topicConfigs, changes }: Pick<OperationContext, 'topicConfigs' | 'changes'>,
+  record: MirrorRecord,
+  synced: ReadonlySet<string>,
+): Promise<void> {
+  const copiedRetention = topicConfigs.copiedRetention(record, synced)
+  if (!isSame(copiedRetention, record.copiedRetention ?? new Map()))
+    await changes.update(record, now => ({ ...now, copiedRetention }))
 }
 
 /** What the mirrors' own retention has deleted stays the operator's choice when the link syncs retention again. */
 async function acceptOwnRetention(
   context: PlannedLinkContext & AcceptingContext,
-  { linkId }: LinkRecord,
+  mirrors: readonly MirrorRecord[],
 ): Promise<void> {
-  await mapAll(context.desired.mirrorsOf(linkId).filter(isComparable), record =>
+  await mapAll(mirrors, record =>
     acceptLogStarts(context, record, { reason: "the mirror's own retention has ended" }).catch(error =>
       // The health then reports the records, with the remedy.
       context.logger.warn('the log start offsets were not recorded', {

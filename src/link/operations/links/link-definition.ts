@@ -1,6 +1,6 @@
 /** The node's part of `lockstep export` and `lockstep apply`: it reads and checks definitions, and changes nothing. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
 import { OperationalError } from '../../../core/errors.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { CheckedDefinition, DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
@@ -15,6 +15,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import { tryCreation } from '../mirrors/create-mirror.ts'
 import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
+import { previewRetention } from '../mirrors/retention-change.ts'
 import { takenNames } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
@@ -49,7 +50,11 @@ export async function checkDefinition(context: Context, request: DefinitionReque
     topic => existing && returningTopic(context, { link: existing, configs }, topic),
   )
   const checks = needsSource ? await checkAtSource(context, request, configs) : []
-  const mirrorPreviews = checks.flatMap(({ preview }) => preview)
+  const synced = copiedTopicConfigs(configs)
+  const deletions = await mapAll([...(request.mirrorConfigs ?? [])], ([topic, own]) =>
+    previewRetention(context, topic, { synced, configs: own }),
+  )
+  const mirrorPreviews = [...deletions.flat(), ...checks.flatMap(({ preview }) => preview)]
   const isListed =
     configs.must('link.mode') !== 'SOURCE' &&
     configs.must('auto.create.mirror.topics.enable') &&

@@ -25,7 +25,15 @@ import { presentMirrors } from '../mirrors/forget-deleted-topics.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'destination' | 'chains' | 'nodes' | 'clock' | 'runtime' | 'coordinates' | 'throttledCreations'
+  | 'topicConfigs'
+  | 'desired'
+  | 'destination'
+  | 'chains'
+  | 'nodes'
+  | 'clock'
+  | 'runtime'
+  | 'coordinates'
+  | 'throttledCreations'
 >
 
 /** `context` throws until the link state has been replayed. */

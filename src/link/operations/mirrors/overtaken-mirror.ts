@@ -5,11 +5,10 @@ import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { isRepartitionTopic } from '../../../core/repartition-topics.ts'
-import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
-type Context = Pick<OperationContext, 'destination' | 'logger' | 'runtime'>
+type Context = Pick<OperationContext, 'topicConfigs' | 'destination' | 'logger' | 'runtime'>
 
 /** How far the source's log start offset is ahead of a mirror partition. */
 export interface Deleted {
@@ -52,18 +51,18 @@ export async function deletedAtSource(context: Context, record: MirrorRecord): P
 
 /** What a destination that cannot skip offsets writes in their place. Undefined if it writes nothing. */
 export function fillersFor(
-  { destination, runtime }: Context,
-  { linkId }: MirrorRecord,
+  { destination, topicConfigs }: Context,
+  record: MirrorRecord,
   deleted: ReadonlyMap<number, Deleted>,
 ): string | undefined {
   const overtaken = [...deleted].filter(([, { unmirrored }]) => unmirrored > 0)
-  const configs = runtime(linkId)?.configs
-  if (!destination.fillers || !configs || overtaken.length === 0) return undefined
+  if (!destination.fillers || overtaken.length === 0) return undefined
   const loss =
     `the source has deleted ${overtaken.reduce((sum, [, { unmirrored }]) => sum + unmirrored, 0)} offsets of ` +
     `partition ${listed(overtaken.map(([partition]) => partition))} before they were mirrored`
   const fillers = 'fillers, which running consumers receive as empty records'
-  if (logStartFollowsSource(configs)) return `${loss}. Skipping them deletes the earlier records, and takes ${fillers}`
+  if (topicConfigs.retentionOf(record).origin === 'SOURCE')
+    return `${loss}. Skipping them deletes the earlier records, and takes ${fillers}`
   if (overtaken.some(([, { isEmpty }]) => isEmpty)) return `${loss}. Skipping them takes ${fillers}`
   return `${loss}. Skipping them takes a marker each, and ${CONTROL_BATCH_READERS.replace(/\.$/, '')}`
 }

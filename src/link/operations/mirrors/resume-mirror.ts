@@ -27,7 +27,16 @@ import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor, needsConsent
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'operations' | 'destination' | 'nodes' | 'clock' | 'logger' | 'runtime' | 'reconcile'
+  | 'topicConfigs'
+  | 'desired'
+  | 'changes'
+  | 'operations'
+  | 'destination'
+  | 'nodes'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'reconcile'
 >
 
 type Options = MirrorActionOptions<'resume'>

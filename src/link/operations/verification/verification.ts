@@ -187,7 +187,7 @@ export class Verification {
         return present?.topicId === record.topicId ? present : undefined
       },
       isCompacted,
-      ownRetention: () => this.#ownRetention(record),
+      ownRetention: () => ownRetentionOf(context, record),
       pace: this.#pace,
       signal,
     }
@@ -217,12 +217,6 @@ export class Verification {
     } finally {
       release()
     }
-  }
-
-  #ownRetention(record: MirrorRecord): ReturnType<VerifiedMirror['ownRetention']> {
-    const { context } = this.#options
-    const configs = context.runtime(record.linkId)?.configs
-    return configs && ownRetentionOf({ ...context, configs }, record)
   }
 
   #source(waiting: (reason: string | undefined) => void): RetryingSource {

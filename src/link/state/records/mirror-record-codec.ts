@@ -120,6 +120,7 @@ const table = message({
     rebatchedEnds: list(float64, { tag: 7 }),
     serial: optionalLong({ tag: 8 }),
     cutEnding: optional(cutEndingFields, { tag: 9 }),
+    copiedRetention: array(struct({ key: string(), value: string() }), { tag: 10 }),
   },
 })
 
@@ -131,6 +132,7 @@ export function encodeMirrorRecord({ stopping, convertedMs, ...record }: MirrorR
     stoppingKeepsRetention: stopping?.keepsRetention,
     handOver: stopping?.handOver,
     recovery: stopping?.recovery,
+    copiedRetention: [...(record.copiedRetention ?? [])].map(([key, value]) => ({ key, value })),
     convertedMs: convertedMs === undefined ? [] : [BigInt(convertedMs)],
   }
   return table.encode(value, mirrorRecordVersion)
@@ -152,6 +154,7 @@ export function decodeMirrorRecord(
     promoteHold,
     retryWindow,
     convertedMs,
+    copiedRetention,
     reversal,
     failoverReport,
     rebatchedEnds,
@@ -192,6 +195,9 @@ export function decodeMirrorRecord(
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
     ...(cutEnding && { cutEnding }),
+    ...(copiedRetention.length > 0 && {
+      copiedRetention: new Map(copiedRetention.map(({ key, value }) => [key, value])),
+    }),
     ...(serial !== undefined && { serial }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }

@@ -203,6 +203,8 @@ export interface MirrorRecord {
    * retention, if that equaled the source's and so needed no override.
    */
   readonly trueConfigs: ReadonlyMap<string, string>
+  /** The retention overrides that the link had written when it stopped syncing them. The operator did not choose them. */
+  readonly copiedRetention?: ReadonlyMap<string, string>
   /** The `FenceKind` of an external write fence. Absent for the standard one, and once the mirror has stopped. */
   readonly fence?: 'changing' | 'forwarding'
   /** The ACLs of the standard fence that existed before it, or after the kill switch. A stop leaves them. */

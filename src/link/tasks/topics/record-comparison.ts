@@ -8,7 +8,6 @@ import type { TaskError } from '../../api/statuses.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { type ComparedRecords, compareRecords } from '../../comparison/compare-records.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
-import { logStartFollowsSource } from '../../config/topic-rules.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupActivity } from '../groups/group-activity.ts'
@@ -52,18 +51,16 @@ export class RecordComparison {
 
   /** Reads both clusters now. Rejects if one cannot be read, and keeps the last result then. */
   async compare(link: ComparedSource, mirror: MirrorRecord, signal?: AbortSignal): Promise<readonly Condition[]> {
-    const { source, configs } = link
+    const { source } = link
     const known = this.#found.get(mirror.topicId)
     const limits = RETENTION_KEYS.map(key => this.#parts.topicConfigs.of(mirror.topicId, key)?.value)
-    const retention = logStartFollowsSource(configs) ? '' : limits.join()
+    const retention = this.#parts.topicConfigs.retentionOf(mirror).keepsSourceRecords ? '' : limits.join()
     const explained = known?.retention === retention ? known.explainedStarts : []
-    const compared = await compareRecords({ ...this.#parts, source, configs, signal }, mirror, explained).catch(
-      error => {
-        const count = (this.#failures.get(mirror.topicId)?.count ?? 0) + 1
-        this.#failures.set(mirror.topicId, { count, message: messageOf(error) })
-        throw error
-      },
-    )
+    const compared = await compareRecords({ ...this.#parts, source, signal }, mirror, explained).catch(error => {
+      const count = (this.#failures.get(mirror.topicId)?.count ?? 0) + 1
+      this.#failures.set(mirror.topicId, { count, message: messageOf(error) })
+      throw error
+    })
     this.#failures.delete(mirror.topicId)
     this.#found.set(mirror.topicId, { ...compared, retention })
     return compared.conditions

@@ -1,4 +1,6 @@
 /** TopicConfigsSync: keeps the configs that a link owns equal to the source's, and reverts local changes to them. */
+
+import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
@@ -12,7 +14,7 @@ export interface TopicConfigsSyncParts {
   readonly destination: Pick<Destination, 'topicById' | 'defaultTopicConfig'>
   readonly topicConfigs: Pick<
     MirrorTopicConfigs,
-    'unknownReason' | 'alter' | 'changesTowards' | 'followed' | 'unfollow' | 'updateFence'
+    'unknownReason' | 'alter' | 'changesTowards' | 'followed' | 'readForStop' | 'unfollow' | 'updateFence'
   >
   /** The keys that the link owns on its mirrors now. A late response must not overwrite one that it has given up. */
   readonly owned: () => ReadonlySet<string>
@@ -37,10 +39,11 @@ export async function syncTopicConfigs(
   const { source, destination, signal, isMirrored, trueConfigs } = parts
   const names = [...new Set(mirrors.map(mirror => mirror.sourceTopic))]
   const requested = parts.owned()
-  const keys = sourceKeysOf(requested)
+  const keys = sourceKeysOf(new Set([...requested, ...RETENTION_KEYS]))
   const { found, errors } = await queryTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
   const owned = new Set([...parts.owned()].filter(key => requested.has(key)))
   const isKnown = (key: string): boolean => destination.defaultTopicConfig(key) !== undefined
+  const unsynced = new Set(RETENTION_KEYS.filter(key => !owned.has(key)))
   const bySource = new Map(found)
   const translations = new Map<TopicConfigs, ReturnType<typeof translateTopicConfigs>>()
   await Promise.all(
@@ -55,6 +58,8 @@ export async function syncTopicConfigs(
       for (const warning of warnings) errors.push(topicError('INVALID_REQUEST_ERROR', record.mirrorTopic, warning))
       try {
         await follow(parts, record, values)
+        if (unsynced.size > 0)
+          parts.topicConfigs.readForStop(record.topicId, translateTopicConfigs(configs, unsynced, isKnown).values)
       } catch (error) {
         errors.push(taskErrorOf(error, { topic: record.mirrorTopic }))
       }

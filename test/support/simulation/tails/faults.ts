@@ -34,7 +34,7 @@ export class Faults {
     this.#doomed.delete(id)
     const replicas = cluster.replicas(id)
     if (!replicas || !NODES.includes(id)) return
-    const gate = { mayDelete: () => true, limitsOf: () => retention }
+    const gate = { isOrdinary: () => false, limitsOf: () => ({ ...retention, endOffset: Number.POSITIVE_INFINITY }) }
     const onRefused = async (_: unknown, { reason }: { readonly reason: string }): Promise<void> =>
       this.#site.demand(false, () => `the two checks of retention disagree: ${reason}`)
     const options = { replicas, gate, onRefused, intervalMs: 2000, clock, logger: silentLogger }
