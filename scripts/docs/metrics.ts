@@ -11,6 +11,7 @@ import { placementMetrics } from '../../src/node/joined/placement-metrics.ts'
 import { cleanerMetrics } from '../../src/node/log-cleaning.ts'
 import { nodeMetrics } from '../../src/node/node-metrics.ts'
 import { quotaMetrics } from '../../src/node/quota-metrics.ts'
+import { credentialMetrics } from '../../src/node/security/credential-watch.ts'
 import { shareMetrics } from '../../src/node/share-metrics.ts'
 import { sourceMetrics } from '../../src/node/source-metrics.ts'
 import { storageMetrics } from '../../src/node/storage-health.ts'
@@ -61,6 +62,7 @@ export async function metricFamilies(): Promise<MetricFamily[]> {
       replicas: { problems: () => [], damagedTotal: 0 },
     }),
     tailMetrics({ tails: undefined }, { localBytesMax: undefined }),
+    credentialMetrics({ expiriesMs: new Map([['', 0]]), error: undefined }),
     deletionMetrics({ offsetsTotal: new Map([['', 0]]) }),
     quotaMetrics({ metrics: () => ({ requests: 0, ms: 0 }) }),
     clientMetrics(() => ({ redirected: 0, served: 0, forwarded: 0 })),

@@ -36,6 +36,14 @@ const rows = {
     remedy: "Correct the link's properties, or its permissions at the source.",
     appliesTo: 'following',
   },
+  CREDENTIALS_REFUSED: {
+    level: 'UNHEALTHY',
+    words: 'with refused node credentials',
+    cause:
+      'New connections between the link coordinator and its own cluster fail TLS or authentication, so a failover may not finish.',
+    remedy: "[Renew](../security.md#renewing-credentials) the node's certificate, trust store or password.",
+    appliesTo: 'unstopped',
+  },
   WITHOUT_LEADER: {
     level: 'UNHEALTHY',
     words: 'offline',
@@ -239,6 +247,13 @@ const rows = {
     words: 'on a link with an error',
     cause: 'The probe of the source fails.',
     remedy: 'Remove the cause that the message names.',
+    appliesTo: 'unstopped',
+  },
+  BOOTSTRAP_UNREACHABLE: {
+    level: 'DEGRADED',
+    words: 'without a bootstrap server',
+    cause: 'The link uses the brokers that it knows, but would not find the source after a restart.',
+    remedy: "Update the link's `bootstrap.servers`.",
     appliesTo: 'unstopped',
   },
   BROKERS_BEHIND: {

@@ -155,6 +155,7 @@ export class Engine implements api.LinkEngine {
       runtime,
       forwarding: this.forwarding,
       reconcile: () => this.#reconciler.run(),
+      credentialsError: options.credentialsError,
       reverseTransactionWaitMs: options.reverseTransactionWaitMs ?? 60_000,
       coordinates: () => this.ready,
       nodes: new OtherNodes({ ...options, position: () => stateLog.leadership?.position ?? 0 }),
@@ -256,7 +257,7 @@ export class Engine implements api.LinkEngine {
     return definitionOf(requireLink(context, name).configs, context.secrets)
   }
 
-  async alterLinkConfigs(link: string, changes: readonly api.LinkConfigChange[], options: { validateOnly: boolean }) {
+  async alterLinkConfigs(link: string, changes: readonly api.LinkConfigChange[], options: api.AlterLinkOptions) {
     return this.#operate(context => alterLinkConfigs(context, { link, changes }, options))
   }
 
@@ -423,6 +424,8 @@ export interface EngineOptions {
   readonly openSchemaSync?: OpenSchemaSync
   /** How long a reverse waits for transactions that are open in the topic; default 60 s. */
   readonly reverseTransactionWaitMs?: number
+  /** Why new connections fail because of this node's own credentials. */
+  readonly credentialsError?: (() => string | undefined) | undefined
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger

@@ -36,7 +36,13 @@ export async function linkEngine(
   const secrets = await openSecretKeyBox({ file, directory })
   const nodeBudget = new ByteBudget(settings.fetchInFlightBytesMax)
   const exportDirectory = exportDirectoryOf(settings.exportDirectory, directory)
-  const access = { ...settings.linkAccess, nodePaths: [...settings.linkAccess.nodePaths, exportDirectory] }
+  const access = {
+    ...settings.linkAccess,
+    nodePaths: [...settings.linkAccess.nodePaths, exportDirectory],
+    get nodeKeyStores() {
+      return settings.linkAccess.nodeKeyStores
+    },
+  }
   const shared = { clock, random, logger, secrets, access, gates: new BrokerGates(clock) }
   const tunnels = new NodeTunnels({
     ...shared,
@@ -48,6 +54,7 @@ export async function linkEngine(
     ...of,
     sources: { ...kafkaSource({ ...shared, nodeBudget, observe, dialFor: link => tunnels.dialFor(link) }), tunnels },
     secrets,
+    credentialsError: () => settings.credentials.error,
     reverseTransactionWaitMs: settings.reverseTransactionWaitMs,
     tailExports: tailExports(exportDirectory),
     openSchemaSync: schemaSettings => openSchemaSync(schemaSettings, { secrets, access, clock }),

@@ -26,8 +26,8 @@ export interface NodeListenersOptions {
 
 export async function openListeners(of: NodeListenersOptions, startup: Startup): Promise<KafkaServer[]> {
   const { settings, controller, broker, responseBudget, clock, logger } = of
-  const { nodeId, kafka: file, tlsReloadMs: reloadMs } = settings
-  const security = new ListenersSecurity({ nodeId, file, controller, reloadMs, clock, logger })
+  const { nodeId, kafka: file, credentials, tlsReloadMs: reloadMs } = settings
+  const security = new ListenersSecurity({ nodeId, file, credentials, controller, reloadMs, clock, logger })
   startup.onStop('listener security', () => security.close())
   const requestBytesMax = numberOf(settings, 'queued.max.request.bytes')
   const requestBudget = new ByteBudget(requestBytesMax > 0 ? requestBytesMax : Number.MAX_SAFE_INTEGER)

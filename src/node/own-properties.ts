@@ -126,7 +126,7 @@ export const ownProperties = {
     default: 10_000,
     min: 100,
     mutable: false,
-    doc: 'Interval at which key stores and trust stores are checked for changes, which apply to new connections.',
+    doc: 'Interval at which key stores, trust stores and passwords are checked for changes, which apply to new connections.',
   }),
   'lockstep.log.level': enumRow({
     default: 'info',

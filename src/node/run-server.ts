@@ -1,5 +1,6 @@
 /** `lockstep server`: reads the configuration, starts a node and runs it until a signal; called by bin/lockstep. */
 
+import { statSync } from 'node:fs'
 import { messageOf, OperationalError } from '../core/errors.ts'
 import { CONFIGURATION, type Finding, messagesOf } from '../core/findings.ts'
 import { LoggerLevels } from '../core/logger-levels.ts'
@@ -41,9 +42,11 @@ export function runServer(options: ServerOptions): Promise<number> {
 
 async function serve(options: ServerOptions): Promise<number> {
   let loaded: LoadedSettings
+  let given: Map<string, string>
   const origins = new Map<string, string>()
   try {
-    loaded = await loadSettings(propertiesOf(options, origins), {
+    given = propertiesOf(options, origins)
+    loaded = await loadSettings(given, {
       configFile: options.config,
       environment: process.env,
     })
@@ -55,6 +58,20 @@ async function serve(options: ServerOptions): Promise<number> {
   const problems = await startupFileProblems(settings, options.check ? 'check' : 'start')
   if (problems.length > 0) return refuse(problems.map(redact), origins)
   if (options.check) return check(loaded)
+  // A pipe, such as /dev/stdin, can be read only once.
+  const isFile = options.config !== undefined && statSync(options.config, { throwIfNoEntry: false })?.isFile()
+  settings.credentials.reread = async () => {
+    const next = await loadSettings(isFile ? propertiesOf(options, new Map()) : given, {
+      configFile: options.config,
+      environment: process.env,
+    })
+    // Links must not read the files of the new credentials either.
+    const nodeKeyStores = [
+      ...new Set([...settings.linkAccess.nodeKeyStores, ...next.settings.linkAccess.nodeKeyStores]),
+    ]
+    Object.assign(settings.linkAccess, { nodeKeyStores })
+    return next.settings
+  }
   const loggers = new LoggerLevels(settings.logLevel)
   const logger = nodeLogger({ levels: loggers, out: process.stdout })
   endOnFatalErrors(logger)

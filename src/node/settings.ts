@@ -24,6 +24,7 @@ import { isOwnProperty, type OwnPropertyName, type OwnPropertyValue, ownProperti
 import { type RestSettings, restSettings } from './rest/rest-settings.ts'
 import type { FirstUser } from './security/first-users.ts'
 import { securityProblems } from './security/listener-security.ts'
+import { NodeCredentials } from './security/node-credentials.ts'
 import { auditSecurity } from './security/security-audit.ts'
 import { SettingsError } from './settings-error.ts'
 
@@ -49,6 +50,7 @@ export interface NodeSettings {
   readonly logLevel: OwnPropertyValue<'lockstep.log.level'>
   readonly firstUsers: readonly FirstUser[]
   readonly tlsReloadMs: number
+  readonly credentials: NodeCredentials
   readonly secretKeyFile: string | undefined
   readonly linkAccess: Required<LinkAccess>
   /** For what restores cut off; undefined = beside the data directory. */
@@ -100,6 +102,7 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
   )
   const dataDirectory = directoryOf(properties, problems)
   const joined = !client && isBrokerOnly(properties, problems) ? joinedSettings(properties, problems) : undefined
+  const kafka = kafkaProperties(properties)
   const settings: NodeSettings = {
     nodeId: Number(properties.get('node.id') ?? properties.get('broker.id') ?? 1),
     rack: properties.get('broker.rack') ?? null,
@@ -143,7 +146,8 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     },
     exportDirectory: own('lockstep.export.directory'),
     reverseTransactionWaitMs: own('mirror.reverse.transaction.wait.ms') ?? 60_000,
-    kafka: kafkaProperties(properties),
+    kafka,
+    credentials: new NodeCredentials({ kafka, joined, client }),
     warnings,
   }
   if (joined) requireFollowersListener(settings.listeners, joined, problems)

@@ -173,11 +173,12 @@ export interface NodeView {
   readonly health: 'HEALTHY' | 'STARTING' | 'UNHEALTHY' | 'FENCED' | 'LEAVING'
   /** Why it is not HEALTHY. */
   readonly healthMessage: string | null
+  readonly credentialsError?: string | undefined
   readonly linkCoordinator: boolean
 }
 
 export interface NodeList {
-  nodes(): Read<readonly NodeView[]>
+  nodes(options?: { readonly checksCredentials: boolean }): Read<readonly NodeView[]>
   /**
    * Of a node that has joined the cluster. Rejects with an OperationalError where it is alive or still holds
    * partitions.

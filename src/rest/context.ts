@@ -54,6 +54,8 @@ export interface RestContext {
   readonly tunnels?: ReadonlyMap<string, TunnelEndpoint>
   readonly access: AccessCheck
   readonly health: Health
+  /** This node's own. `check` tries them on new connections. */
+  readonly credentials?: { readonly nodeId: number; error(): string | undefined; check(): Promise<void> }
   readonly metrics: readonly MetricsSource[]
   /** The operator's page; undefined = it was not built. */
   readonly ui: UiFiles | undefined

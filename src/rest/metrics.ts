@@ -421,6 +421,14 @@ export const linkMetricRows: readonly LinkMetric[] = [
     samples: perRecoveryPoint(({ ageMs }) => ageMs),
   },
   {
+    name: 'lockstep_link_certificate_expiry_timestamp_seconds',
+    type: 'gauge',
+    help: "When the link's client certificate or trust store expires; absent if it has neither",
+    labels: ['link'],
+    samples: ({ links }) =>
+      links.flatMap(({ name: link, certificateExpiryMs: ms }) => (ms ? { labels: { link }, value: ms / 1000 } : [])),
+  },
+  {
     name: 'lockstep_recovery_point_objective_seconds',
     ofCoordinator: true,
     type: 'gauge',

@@ -156,7 +156,7 @@ async function lastTimestamps(
  * would fail other requests too.
  */
 async function clientQuotas(pool: BrokerPool, signal: AbortSignal): Promise<ClientQuota[]> {
-  const connection = await pool.connectToBootstrap(signal)
+  const connection = await pool.connectToCluster(signal)
   try {
     return await describeClientQuotas(connection, signal)
   } catch (error) {

@@ -38,7 +38,13 @@ export async function probe(pool: BrokerPool, topics: readonly string[], signal?
   const { clusterId } = await describeCluster(pool, signal)
   const unreachable = await retryUnreached(pool, signal)
   if (topics.length > 0) await proveAccess(pool, topics.slice(0, TOPIC_SAMPLE_SIZE), signal)
-  return { clusterId, unreachable }
+  const [{ bootstrapError }, certificateExpiryMs] = [pool, await pool.certificateExpiryMs()]
+  return {
+    clusterId,
+    unreachable,
+    ...(bootstrapError && { bootstrapError }),
+    ...(certificateExpiryMs && { certificateExpiryMs }),
+  }
 }
 
 /** Retries the brokers that failed recently, or a sample of all brokers if none has been reached. */

@@ -15,9 +15,9 @@ import { authoritativeConfigs } from './config-authority.ts'
 /** Config source of a value that the topic itself carries (DYNAMIC_TOPIC_CONFIG). */
 const TOPIC_OVERRIDE = 1
 
-/** Uses a new connection to a bootstrap server, so that DNS, the network and authentication are tested again. */
+/** Uses a new connection, so that DNS, the network and authentication are tested again. */
 export async function describeCluster(pool: BrokerPool, signal?: AbortSignal): Promise<SourceClusterFacts> {
-  const connection = await pool.connectToBootstrap(signal)
+  const connection = await pool.connectToCluster(signal)
   try {
     const hasDescribeCluster = connection.versionFor(DescribeClusterApi.key) !== undefined
     const facts = await (hasDescribeCluster

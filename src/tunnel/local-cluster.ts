@@ -41,7 +41,7 @@ export class LocalCluster {
 
   /** Connects to a bootstrap server, or to an address that the cluster itself advertises. */
   async connect(address: string | undefined): Promise<BrokerConnection> {
-    if (address === undefined) return await this.#pool.connectToBootstrap()
+    if (address === undefined) return await this.#pool.connectToCluster()
     if (this.#brokerAt(address) === undefined) await this.refresh()
     const brokerId = this.#brokerAt(address)
     if (brokerId === undefined) throw new SourceError('tcp', `${address} is not a broker of the source cluster`)

@@ -3,16 +3,19 @@
 import { abortable } from '../../core/abort.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { SourceBroker } from '../../core/cluster-metadata.ts'
+import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
 import type { SecretBox } from '../../core/secret-box.ts'
 import { isTransientSourceError, SourceError } from '../../core/source-error.ts'
+import { withDeadline } from '../../core/time-limit.ts'
 import { BrokerConnection, type ConnectOptions } from '../../network/broker-connection.ts'
 import { ConnectionError, isRetriable } from '../../network/connection-error.ts'
 import type { Dial } from '../../network/dial.ts'
 import type { FrameBuffers } from '../../network/frame-buffers.ts'
+import { expiryMsOf } from '../../network/tls/certificate-expiry.ts'
 import { fetchMetadata, type MetadataOptions, type MetadataResult } from '../metadata-request.ts'
-import type { ClientSettings } from '../properties/client-settings.ts'
+import type { ClientSettings, SecurityTexts } from '../properties/client-settings.ts'
 import type { LinkAccess } from '../security/link-access.ts'
 import { type ConnectionSecurity, SourceSecurity } from '../security/source-security.ts'
 import { mostInformative, sourceErrorOf } from '../source-error-of.ts'
@@ -27,6 +30,8 @@ import { SharedConnections } from './shared-connections.ts'
 
 export interface BrokerPoolOptions extends NameServices {
   readonly settings: ClientSettings
+  /** Replaces `settings.security` for each new connection. */
+  readonly renewedSecurity?: () => SecurityTexts
   /** What errors call the cluster. Default: source. */
   readonly remote?: 'source' | 'destination'
   /** For requests that operators wait for: a silent broker gets only a brief wait, and errors name the broker. */
@@ -50,6 +55,8 @@ export interface BrokerPoolOptions extends NameServices {
 
 /** How many known brokers to try before the bootstrap servers. Each unresponsive one costs a connect timeout. */
 const KNOWN_BROKERS_TRIED = 2
+/** Silent bootstrap servers must not use up the time of a request that a known broker could serve. */
+const BOOTSTRAP_MS = 25_000
 
 /**
  * A broker handles one request of a connection at a time. Requests that it forwards to the controller therefore have
@@ -63,6 +70,7 @@ export class BrokerPool {
   readonly remote: 'source' | 'destination'
   /** What errors call the user of the pool. */
   readonly owner: 'link' | 'node'
+  bootstrapError: string | undefined
   readonly #options: BrokerPoolOptions
   readonly #closing = new AbortController()
   readonly #shared = {
@@ -92,7 +100,7 @@ export class BrokerPool {
     this.#gates = options.gates ?? new BrokerGates(clock)
     this.#reachability = new Reachability(options, this.signal)
     this.#backoff = new ReconnectBackoff(options)
-    this.#security = new SourceSecurity(settings.security, {
+    this.#security = new SourceSecurity(options.renewedSecurity ?? settings.security, {
       secrets,
       clock,
       access: options.access,
@@ -114,6 +122,11 @@ export class BrokerPool {
     return this.#security.userNames()
   }
 
+  /** When the pool's certificate or trust store expires. Undefined if it has neither. */
+  async certificateExpiryMs(): Promise<number | undefined> {
+    return expiryMsOf((await this.#security.forConnection()).tls?.options)
+  }
+
   broker(id: number): SourceBroker | undefined {
     return this.#brokers.get(id)
   }
@@ -132,6 +145,35 @@ export class BrokerPool {
     const servers = this.#shuffled(this.#options.settings.bootstrapServers)
     if (servers.length === 0) throw new SourceError('dns', 'bootstrap.servers is empty')
     return await firstToConnect(servers, server => this.connectToServer(server, signal), signal)
+  }
+
+  /**
+   * A new connection to a bootstrap server, or else to a broker that is still in use. Like every Kafka client, the pool
+   * outlives its bootstrap servers. `bootstrapError` then says why they cannot be reached. The caller closes it.
+   */
+  async connectToCluster(signal?: AbortSignal): Promise<BrokerConnection> {
+    const inUse = (): SourceBroker[] =>
+      this.brokers.filter(
+        ({ host, port }) =>
+          !this.isBootstrap(`${host}:${port}`) &&
+          this.#open.values().some(open => open.host === host && open.port === port),
+      )
+    const { clock } = this.#options
+    try {
+      const connection = await (inUse().length > 0
+        ? withDeadline(clock, BOOTSTRAP_MS, stop => this.connectToBootstrap(stop), signal)
+        : this.connectToBootstrap(signal))
+      this.bootstrapError = undefined
+      return connection
+    } catch (error) {
+      signal?.throwIfAborted()
+      const brokers = inUse().slice(0, KNOWN_BROKERS_TRIED)
+      if (brokers.length === 0 || (error instanceof SourceError && !['dns', 'tcp', 'timeout'].includes(error.failure)))
+        throw error
+      const connection = await firstToConnect(brokers, ({ id }) => this.connectTo(id, signal), signal)
+      this.bootstrapError = messageOf(error)
+      return connection
+    }
   }
 
   /** A new connection to this entry of `bootstrap.servers`; the caller closes it. */

@@ -29,7 +29,7 @@ export interface HttpSecurity {
 }
 
 export class SourceSecurity {
-  readonly #texts: SecurityTexts
+  readonly #textsNow: () => SecurityTexts
   readonly #secrets: Pick<SecretBox, 'open'> | undefined
   readonly #clock: Clock
   readonly #access: LinkAccess
@@ -38,7 +38,7 @@ export class SourceSecurity {
   #cachedMechanism: { readonly key: string; readonly mechanism: ClientMechanism } | undefined
 
   constructor(
-    texts: SecurityTexts,
+    texts: SecurityTexts | (() => SecurityTexts),
     options: {
       secrets: Pick<SecretBox, 'open'> | undefined
       clock: Clock
@@ -46,7 +46,7 @@ export class SourceSecurity {
       logger?: Logger
     },
   ) {
-    this.#texts = texts
+    this.#textsNow = typeof texts === 'function' ? texts : () => texts
     this.#secrets = options.secrets
     this.#clock = options.clock
     this.#access = options.access ?? {}
@@ -55,7 +55,7 @@ export class SourceSecurity {
 
   /** Rejects with SourceError 'secret', 'tls' or 'login', depending on what could not be loaded. */
   async forConnection(): Promise<ConnectionSecurity> {
-    const protocol = this.#texts['security.protocol'] ?? 'PLAINTEXT'
+    const protocol = this.#textsNow()['security.protocol'] ?? 'PLAINTEXT'
     return {
       tls: protocol === 'SSL' || protocol === 'SASL_SSL' ? await this.#tls() : undefined,
       sasl: protocol.startsWith('SASL_') ? await this.#saslMechanism() : undefined,
@@ -133,7 +133,7 @@ export class SourceSecurity {
 
   async #resolve(prefix: string, failure: 'tls' | 'login'): Promise<ResolvedProperties> {
     try {
-      const entries = Object.entries(this.#texts).filter(([name]) => name.startsWith(prefix))
+      const entries = Object.entries(this.#textsNow()).filter(([name]) => name.startsWith(prefix))
       return await resolveProperties(
         new Map(entries.map(([name, text]) => [name, this.#open(name, text)])),
         this.#access,

@@ -8,11 +8,11 @@ import type { HeartbeatReport } from './heartbeat-loop.ts'
 import { HeartbeatMemory } from './heartbeat-memory.ts'
 import type { QuorumSecurity } from './quorum-connection.ts'
 
-/** What the thread is given; plain data. */
+/** What the thread is given. All but `security` is plain data. */
 export interface HeartbeatSetting {
   readonly clientId: string
   readonly addresses: QuorumAddresses
-  readonly security: QuorumSecurity
+  readonly security: () => QuorumSecurity
   readonly clusterId: string | null
   readonly nodeId: number
   readonly directoryId: Uuid
@@ -49,7 +49,12 @@ export class HeartbeatThread {
     const { worker, ended } = this.#start()
     this.#worker = worker
     this.#ended = ended
+    let security = setting.security()
     const tick = () => {
+      if (security !== setting.security()) {
+        security = setting.security()
+        this.#worker.postMessage(security)
+      }
       this.memory.tick()
       this.#ticking = clock.after(setting.hungMs / TICKS_PER_HANG, tick)
     }
@@ -74,7 +79,7 @@ export class HeartbeatThread {
     // Sources run as they are, a built package as JavaScript.
     const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js'
     const worker = new Worker(new URL(`./heartbeat-worker.${extension}`, import.meta.url), {
-      workerData: { ...setting, memory: this.memory.buffer },
+      workerData: { ...setting, security: setting.security(), memory: this.memory.buffer },
     })
     worker.on('message', report)
     worker.on('error', error => logger.error('the heartbeat thread failed', { reason: error.message }))

@@ -10,13 +10,16 @@ import { ActiveController } from './active-controller.ts'
 import { HeartbeatLoop } from './heartbeat-loop.ts'
 import { HeartbeatMemory } from './heartbeat-memory.ts'
 import type { HeartbeatSetting } from './heartbeat-thread.ts'
-import { quorumConnections } from './quorum-connection.ts'
+import { type QuorumSecurity, quorumConnections } from './quorum-connection.ts'
 
-const setting = workerData as HeartbeatSetting & { readonly memory: SharedArrayBuffer }
+const setting = workerData as Omit<HeartbeatSetting, 'security'> & {
+  security: QuorumSecurity
+  readonly memory: SharedArrayBuffer
+}
 const port = parentPort
 if (port) {
-  const { clientId, security, timeoutMs, clusterId } = setting
-  const open = quorumConnections({ clientId, security, clock: systemClock, timeoutMs })
+  const { clientId, timeoutMs, clusterId } = setting
+  const open = quorumConnections({ clientId, security: () => setting.security, clock: systemClock, timeoutMs })
   // Its timers alone do not keep a thread alive; the open port does.
   const loop = new HeartbeatLoop({
     ...setting,
@@ -26,7 +29,11 @@ if (port) {
     clock: systemClock,
     report: report => port.postMessage(report),
   })
-  port.on('message', async (message: 'beat' | 'close') => {
+  port.on('message', async (message: 'beat' | 'close' | QuorumSecurity) => {
+    if (typeof message === 'object') {
+      setting.security = message
+      return
+    }
     if (message === 'beat') return loop.beatSoon()
     await loop.close()
     port.close()

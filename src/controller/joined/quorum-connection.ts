@@ -23,7 +23,8 @@ export interface QuorumSecurity {
   readonly sasl: ({ readonly mechanism: string } & ScramClientCredentials) | undefined
 }
 
-export const openToAll: QuorumSecurity = { tls: undefined, sasl: undefined }
+const NONE: QuorumSecurity = { tls: undefined, sasl: undefined }
+export const openToAll = (): QuorumSecurity => NONE
 
 /** Opens a connection; rejects with ConnectionError or the signal's reason. */
 export type OpenConnection = (
@@ -34,7 +35,8 @@ export type OpenConnection = (
 
 export interface QuorumConnectionOptions {
   readonly clientId: string
-  readonly security: QuorumSecurity
+  /** Called for each connection, because credentials are renewed. */
+  readonly security: () => QuorumSecurity
   readonly clock: Clock
   /**
    * For connecting, and for an answer beyond what a request itself asks to wait. A controller that hangs gives no error
@@ -47,9 +49,9 @@ export interface QuorumConnectionOptions {
 
 export function quorumConnections(options: QuorumConnectionOptions): OpenConnection {
   const { clientId, security, clock, timeoutMs, requestTimeoutMs = timeoutMs } = options
-  const sasl = security.sasl && mechanismOf(security.sasl)
-  return (place, signal, frames) =>
-    BrokerConnection.connect({
+  return (place, signal, frames) => {
+    const { tls, sasl } = security()
+    return BrokerConnection.connect({
       ...place,
       clientId,
       connectTimeoutMs: timeoutMs,
@@ -57,9 +59,10 @@ export function quorumConnections(options: QuorumConnectionOptions): OpenConnect
       clock,
       signal,
       frames,
-      tls: security.tls,
-      sasl,
+      tls,
+      sasl: sasl && mechanismOf(sasl),
     })
+  }
 }
 
 function mechanismOf({ mechanism, ...sasl }: NonNullable<QuorumSecurity['sasl']>) {

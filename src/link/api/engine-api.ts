@@ -70,7 +70,15 @@ export interface LinkConfigChange {
   readonly value: string | null
 }
 
+export interface AlterLinkOptions {
+  readonly validateOnly: boolean
+  /** Tries changed addresses and credentials. A failure is a warning. */
+  readonly checksConnection?: boolean
+}
+
 export interface AlterLinkReport {
+  /** Whether a connection with the new properties has worked. Absent if none was tried. */
+  readonly isConnected?: boolean
   readonly warnings: readonly Warning[]
   /** The properties that were reset as a side effect: the filters of a feature that was disabled. */
   readonly cleared: readonly string[]
@@ -107,6 +115,8 @@ export interface LinkView {
   readonly remoteClusterId: string | null
   readonly topicNames: readonly string[]
   readonly bootstrapServers: readonly string[]
+  /** When the link's certificate or trust store on this node expires. */
+  readonly certificateExpiryMs?: number
   readonly state: LinkState
   /** The REST API's LinkError. */
   readonly error: string
@@ -415,7 +425,7 @@ export interface LinkEngine {
   alterLinkConfigs(
     name: string,
     changes: readonly LinkConfigChange[],
-    options: { validateOnly: boolean },
+    options: AlterLinkOptions,
   ): Promise<AlterLinkReport>
   deleteLink(name: string, options: { force: boolean; validateOnly: boolean }): Promise<DeleteLinkReport>
   resetSecretKey(options: { validateOnly: boolean }): Promise<SecretKeyReset>

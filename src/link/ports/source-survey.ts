@@ -6,6 +6,10 @@ export interface SourceProbe {
   readonly clusterId: string
   /** Why some of the brokers that the source advertises cannot be reached; undefined = all that were tried can be. */
   readonly unreachable: SourceError | undefined
+  /** Present if no bootstrap server can be reached, although other brokers can. */
+  readonly bootstrapError?: string
+  /** When the link's certificate or trust store expires. */
+  readonly certificateExpiryMs?: number
 }
 
 /** One address that was tried. */

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../core/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Random } from '../../core/random.ts'
-import { type SourceCluster, SourceError, type SourceFailure } from '../ports/index.ts'
+import { type SourceCluster, SourceError, type SourceFailure, type SourceProbe } from '../ports/index.ts'
 import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../state/link-health.ts'
 
 export interface LinkProbeOptions {
@@ -25,6 +25,8 @@ export interface LinkProbeOptions {
 const SOONEST_MS = 1000
 
 export class LinkProbe {
+  /** The result of the last probe that succeeded. */
+  last: SourceProbe | undefined
   readonly #options: LinkProbeOptions
   readonly #backoff: Backoff
   readonly #abort = new AbortController()
@@ -78,7 +80,8 @@ export class LinkProbe {
     let backoffMs = Number.POSITIVE_INFINITY
     this.#again = false
     try {
-      const { clusterId, unreachable } = await source().probe(topics(), this.#abort.signal)
+      this.last = await source().probe(topics(), this.#abort.signal)
+      const { clusterId, unreachable } = this.last
       await checkClusterId(clusterId)
       if (unreachable) backoffMs = this.#backoff.nextMs()
       else this.#backoff.reset()

@@ -15,7 +15,7 @@ import type { MirrorSettings } from '../mirror/mirror-partition.ts'
 import { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { TransactionalIds } from '../mirror/partition/transactional-ids.ts'
 import { RecoveryHolds } from '../mirror/recovery-holds.ts'
-import { type SourceCluster, SourceError } from '../ports/index.ts'
+import { type SourceCluster, SourceError, type SourceProbe } from '../ports/index.ts'
 import { PrimarySides } from '../remote/status/primary-sides.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
@@ -149,6 +149,10 @@ export class LinkRuntime {
     const probed = this.#probe?.health ?? healthyLink
     const tunnelled = isInbound(this.#configs.overrides) && probed.state !== 'FAILED'
     return tunnelled ? this.tunnel.worseOf(probed) : probed
+  }
+
+  get lastProbe(): SourceProbe | undefined {
+    return this.#probe?.last
   }
 
   /** The connection to the remote cluster. */

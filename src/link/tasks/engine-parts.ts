@@ -65,6 +65,8 @@ export interface EngineParts {
   readonly undisturbed: () => Promise<void>
   /** How long a reverse waits for transactions that are open in the topic. */
   readonly reverseTransactionWaitMs: number
+  /** Why new connections fail because of this node's own credentials. */
+  readonly credentialsError?: (() => string | undefined) | undefined
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger

@@ -176,7 +176,8 @@ test('the operator can accept missing records, but a group that needs them is st
 })
 
 test('what an own retention has deleted is not missing when the link syncs retention again', async t => {
-  const { fixture, log, codes } = await mirroring(t, OWN_RETENTION)
+  const { fixture, topic, log, codes } = await mirroring(t, OWN_RETENTION)
+  fixture.cluster.alterConfigs(topic.topicId, new Map([['retention.ms', '1000']]))
   log.logStartOffset = 10
   const change = { name: 'topic.config.sync.include', operation: 'DELETE', value: null } as const
   await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })

@@ -129,13 +129,13 @@ test('the cut advances after a clean election, and after an unclean one once the
   await assertFailsOverAt(fixture, [16, 19])
 })
 
-test('an offset that has expired at the source ends the cut, and is not reset to the log start offset', async t => {
+test('an offset that has expired at the source ends the cut, and the group has none here either', async t => {
   const fixture = await start(t, { 'consumer.offset.sync.ms': '1000' })
   fixture.source.groups.get('billing')?.delete('orders/1')
   fixture.writer.log(COMMITS).leaderEpoch++
   await fixture.pass(10)
   match(fixture.set.reason ?? '', /"billing" in orders-1 has expired or was deleted/)
-  deepEqual([(await fixture.failOver())[0]?.consistency?.isConsistent, fixture.offsetOf()], [false, 10])
+  deepEqual([(await fixture.failOver())[0]?.consistency?.isConsistent, fixture.offsetOf()], [false, undefined])
 })
 
 for (const partitions of [1, 10_000])

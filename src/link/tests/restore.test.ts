@@ -292,7 +292,7 @@ test('offsets of groups beyond the cut are clamped, and the link may overwrite t
     ],
     { validateOnly: false },
   )
-  fixture.west.asSource.groups.set('beyond', new Map([['orders/0', 10]]))
+  fixture.west.cluster.commit('beyond', at(10))
   await restore(fixture.east, ['orders'], { paused: true })
   await fixture.pass(1000)
   const offsetOf = (group: string) => fixture.east.cluster.groups.get(group)?.offsets.get('orders/0')

@@ -51,11 +51,11 @@ for (const joined of [false, true]) {
     equal(override(), '-1')
   })
 
-  test(`${mode}: a link that does not sync retention gets this cluster's default`, async t => {
+  test(`${mode}: this cluster's default deletes nothing that the source keeps, also if the link does not sync retention`, async t => {
     const link = { 'topic.config.sync.include': 'delete.retention.ms' }
     const { act, override } = await mirroring(t, { joined, link, atSource: '-1' })
-    equal((await act('failover'))?.retentionBytesAtRisk, 1000)
-    equal(override(), undefined)
+    equal((await act('failover'))?.retentionBytesAtRisk, 0)
+    equal(override(), '-1')
   })
 
   test(`${mode}: the dry runs of a promote and of a link deletion show the bytes at risk`, async t => {

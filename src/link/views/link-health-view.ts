@@ -1,6 +1,6 @@
 /** The health of a link: the worst of its mirrors, and of what affects no mirror in particular. Pure. */
 
-import { type HealthCode, healthLevels, healthReasons } from '../../core/health-reasons.ts'
+import { condition, type HealthCode, healthLevels, healthReasons } from '../../core/health-reasons.ts'
 import type { LinkView } from '../api/engine-api.ts'
 import type { LinkHealthReason, LinkHealthView, MirrorHealth } from '../api/health-api.ts'
 import { bySeverity, taskFailure } from './mirror-health.ts'
@@ -9,6 +9,8 @@ const MIRRORS_MAX = 5
 
 export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'tasks'> {
   readonly staleReason: string | undefined
+  readonly credentialsError?: string | undefined
+  readonly bootstrapError?: string | undefined
   /** Describes the cutover that is in progress. */
   readonly cutover: string | undefined
   /** Describes a write block that an ended cutover has left on the source of a running mirror. */
@@ -34,15 +36,20 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     mirrors: [],
   })
   if (own) found.set(own[0], empty(...own))
-  if (link.cutover !== undefined) found.set('CUTOVER_IN_PROGRESS', empty('CUTOVER_IN_PROGRESS', link.cutover))
-  if (link.leftoverBlock !== undefined)
-    found.set('SOURCE_WRITE_BLOCKED', empty('SOURCE_WRITE_BLOCKED', link.leftoverBlock))
-  if (link.forwardingRisks?.length)
-    found.set('FORWARDING_AT_RISK', empty('FORWARDING_AT_RISK', link.forwardingRisks.join(' ')))
-  if (link.missedObjective !== undefined)
-    found.set('RECOVERY_POINT_TOO_OLD', empty('RECOVERY_POINT_TOO_OLD', link.missedObjective))
-  if (link.throttledCreations !== undefined)
-    found.set('CREATION_THROTTLED', empty('CREATION_THROTTLED', link.throttledCreations))
+  const ofLink = [
+    ...condition('CREDENTIALS_REFUSED', link.credentialsError),
+    ...condition(
+      'BOOTSTRAP_UNREACHABLE',
+      link.bootstrapError &&
+        `no bootstrap server can be reached (${link.bootstrapError}). Update bootstrap.servers before a node restarts`,
+    ),
+    ...condition('CUTOVER_IN_PROGRESS', link.cutover),
+    ...condition('SOURCE_WRITE_BLOCKED', link.leftoverBlock),
+    ...condition('FORWARDING_AT_RISK', link.forwardingRisks?.join(' ') || undefined),
+    ...condition('RECOVERY_POINT_TOO_OLD', link.missedObjective),
+    ...condition('CREATION_THROTTLED', link.throttledCreations),
+  ]
+  for (const { code, message } of ofLink) found.set(code, empty(code, message))
   for (const { mirrorTopicName: topic, health } of link.mirrors)
     for (const { code, message } of health.reasons) {
       const reason = found.get(code) ?? empty(code, message)

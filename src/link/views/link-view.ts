@@ -23,6 +23,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []
   const schemas = context.runtime(link.linkId)?.schemas
   const consistencySets = context.runtime(link.linkId)?.sets.views() ?? []
+  const { bootstrapError, certificateExpiryMs } = context.runtime(link.linkId)?.lastProbe ?? {}
   const recoveryPoint = recoveryPointView(context, link.linkId)
   return {
     name: link.name,
@@ -38,6 +39,8 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       ...state,
       tasks,
       staleReason,
+      credentialsError: context.credentialsError?.(),
+      bootstrapError,
       mirrors: shown,
       forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
       missedObjective: recoveryPoint && missedObjective(recoveryPoint),
@@ -46,6 +49,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),
     ...(link.cutover && { cutover: cutoverSummary(link.cutover, context.clock.nowMs(), leftover) }),
+    ...(certificateExpiryMs && { certificateExpiryMs }),
     heldBackMs: context.runtime(link.linkId)?.heldBackMs ?? 0,
     ...metrics,
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,

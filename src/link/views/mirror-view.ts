@@ -36,7 +36,7 @@ import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
 import { produceTraffic } from './traffic-view.ts'
 
-export type ViewParts = HealthParts & Pick<OperationContext, 'throttledCreations' | 'topicConfigs'>
+export type ViewParts = HealthParts & Pick<OperationContext, 'throttledCreations' | 'credentialsError' | 'topicConfigs'>
 
 export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView {
   const live = liveOf(context, record)

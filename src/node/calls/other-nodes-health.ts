@@ -7,17 +7,24 @@ import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Forwarding } from '../../rest/ports.ts'
 
 const TIMEOUT_MS = 3000
+const CHECK_TIMEOUT_MS = 10_000
 
 export function withOtherNodesHealth(
   nodes: readonly NodeView[],
   ownId: number,
   http: Pick<Forwarding, 'send'>,
+  options?: { readonly checksCredentials: boolean },
 ): Promise<NodeView[]> {
   return Promise.all(
     nodes.map(async (node): Promise<NodeView> => {
       if (node.nodeId === ownId || node.health !== 'HEALTHY') return node
-      const { healthMessage, version = node.version } = await probeNode(node.restUrl, http)
-      return { ...node, version, ...(healthMessage !== undefined && { health: 'UNHEALTHY', healthMessage }) }
+      const { healthMessage, version = node.version, ...ofCredentials } = await probeNode(node.restUrl, http, options)
+      return {
+        ...node,
+        ...ofCredentials,
+        version,
+        ...(healthMessage !== undefined && { health: 'UNHEALTHY', healthMessage }),
+      }
     }),
   )
 }
@@ -26,16 +33,25 @@ export function withOtherNodesHealth(
 export async function probeNode(
   restUrl: string | null | undefined,
   http: Pick<Forwarding, 'send'>,
-): Promise<{ healthMessage: string | undefined; version?: string | null }> {
+  { checksCredentials = false } = {},
+): Promise<{ credentialsError?: string; healthMessage: string | undefined; version?: string | null }> {
   try {
-    const response = await http.send(`${restUrl}/readyz`, {
+    const response = await http.send(`${restUrl}/readyz${checksCredentials ? '?check_credentials=true' : ''}`, {
       redirect: 'error',
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: AbortSignal.timeout(checksCredentials ? CHECK_TIMEOUT_MS : TIMEOUT_MS),
     })
-    const { reasons = [], warnings = [] } = (await response.json()) as Record<string, readonly string[] | undefined>
+    const {
+      reasons = [],
+      warnings = [],
+      credentials_error: credentialsError,
+    } = (await response.json()) as { reasons?: string[]; warnings?: string[]; credentials_error?: string }
     const healthMessage =
       [...reasons, ...warnings].join('; ') || (response.ok ? undefined : `/readyz returned ${response.status}`)
-    return { healthMessage, version: response.headers.get('x-lockstep-version') }
+    return {
+      healthMessage,
+      ...(credentialsError && { credentialsError }),
+      version: response.headers.get('x-lockstep-version'),
+    }
   } catch (error) {
     return { healthMessage: `its REST API cannot be reached at ${restUrl}: ${fetchFailureOf(error)}` }
   }

@@ -1,5 +1,6 @@
 /** The health, the metrics and the node list of client mode. All of them follow from the group of nodes. */
 import type { Uuid } from '../../core/uuid.ts'
+import type { GroupNode } from '../../destination/client/members/assignment.ts'
 import type { Membership } from '../../destination/client/members/members.ts'
 import type { Engine } from '../../link/index.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
@@ -40,13 +41,18 @@ export function clientHealth({ membership, engine, staleReason, stateBlocker }: 
 }
 
 /** Lists this node even while it is not in the group. The health of the others is only that they are members. */
-export function clientNodes(parts: ClientNodeParts, own: { version: string; restUrl: string }): NodeView[] {
+export function clientNodes(
+  parts: ClientNodeParts,
+  own: { version: string; restUrl: string },
+  lost: readonly GroupNode[] = [],
+): NodeView[] {
   const { membership, engine } = parts
   const owned = ownedPartitions(parts)
   const health = clientHealth(parts)
   const reasons = [...health.notReadyReasons(), ...health.warnings()]
   const isFaulty = membership.leaseFault() !== undefined || engine.faults().length + health.warnings().length > 0
-  const ids = [...new Set([membership.nodeId, ...membership.liveNodes()])].sort((a, b) => a - b)
+  const live = [membership.nodeId, ...membership.liveNodes()]
+  const ids = [...new Set([...live, ...lost.map(({ nodeId }) => nodeId)])].sort((a, b) => a - b)
   return ids.map((nodeId): NodeView => {
     const member = {
       nodeId,
@@ -61,6 +67,11 @@ export function clientNodes(parts: ClientNodeParts, own: { version: string; rest
       healthMessage: null,
       linkCoordinator: nodeId === membership.coordinatorId(),
     } as const
+    const gone = live.includes(nodeId) ? undefined : lost.find(node => node.nodeId === nodeId)
+    if (gone) {
+      const healthMessage = `it has left the group without a clean shutdown. Start or replace it, or run: lockstep node unregister ${nodeId}`
+      return { ...member, restUrl: gone.restUrl, health: 'UNHEALTHY', healthMessage }
+    }
     if (nodeId !== membership.nodeId) return member
     const thisNode = { ...member, ...own, linkCoordinator: engine.ready }
     if (reasons.length === 0) return thisNode

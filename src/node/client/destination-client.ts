@@ -4,6 +4,9 @@ import type { BrokerPoolOptions } from '../../client/pool/broker-pool.ts'
 import { messageOf } from '../../core/errors.ts'
 import { stateTopicName } from '../../destination/state-topic.ts'
 import { statusTopicName } from '../../link/index.ts'
+import type { BrokerConnection } from '../../network/broker-connection.ts'
+import type { Connectors } from '../security/credential-watch.ts'
+import type { NodeCredentials } from '../security/node-credentials.ts'
 import type { NodeSettings } from '../settings.ts'
 import { SettingsError } from '../settings-error.ts'
 import { type ClientModeSettings, withDestinationPrefix } from './client-mode-settings.ts'
@@ -19,14 +22,14 @@ const STATUS_TOPIC_TAKEN =
  * another cluster receives no write. Rejects with SourceError, or with SettingsError if a property must change.
  */
 export async function connectToDestination(
-  { client: { destination, statusTopic }, clusterId: expectedClusterId, linkAccess }: ClientNodeSettings,
+  { client: { destination, statusTopic }, clusterId: expectedClusterId, linkAccess, credentials }: ClientNodeSettings,
   environment: Pick<BrokerPoolOptions, 'clock' | 'random' | 'logger' | 'dialFor'>,
 ): Promise<{ client: KafkaClient; clusterId: string }> {
   // As in Kafka, these two lists apply to every client of the process. The others restrict only links.
   const access = { allowedUrls: linkAccess.allowedUrls, allowedAssertionFiles: linkAccess.allowedAssertionFiles }
   const options = { ...environment, access, remote: 'destination', failsFast: true } as const
   const open = (clusterId?: string): KafkaClient =>
-    new KafkaClient({ ...options, settings: { ...destination, clusterId } })
+    new KafkaClient({ ...options, renewedSecurity: credentials.ofDestination, settings: { ...destination, clusterId } })
   const first = open()
   const { clusterId, brokers, topics } = await loadCredentials(first)
     .then(() => first.pool.metadata([stateTopicName]))
@@ -48,4 +51,13 @@ async function loadCredentials({ pool }: KafkaClient): Promise<void> {
   } catch (error) {
     throw new SettingsError([withDestinationPrefix(messageOf(error))])
   }
+}
+
+export function destinationConnectors({ pool }: KafkaClient, credentials: NodeCredentials): Connectors {
+  if ((credentials.ofDestination()['security.protocol'] ?? 'PLAINTEXT') === 'PLAINTEXT') return new Map()
+  const connect = async (): Promise<BrokerConnection> => {
+    credentials.noteExpiry('destination', await pool.certificateExpiryMs())
+    return await pool.connectToCluster()
+  }
+  return new Map([['the destination', connect]])
 }

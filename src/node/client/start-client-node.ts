@@ -7,9 +7,11 @@ import { messageOf } from '../../core/errors.ts'
 import { systemRandom } from '../../core/random.ts'
 import { nodeIdOf } from '../../destination/client/members/assignment.ts'
 import { clientInboxTopicName, clientStateTopicName } from '../../destination/client/members/names.ts'
+import { lostNodes, recordDeparture } from '../../destination/client/members/roster.ts'
 import { linkWriteGate } from '../../destination/link-write-gate.ts'
 import { conditionOf } from '../../link/ports/index.ts'
 import { emptyImage } from '../../metadata/metadata-image.ts'
+import type { NodeList } from '../../rest/cluster-ports.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
 import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
@@ -24,7 +26,7 @@ import type { Startup } from '../startup.ts'
 import { clientModeAddresses } from '../tunnel-addresses.ts'
 import { awaitDestination } from './await-destination.ts'
 import { CLIENT_MODE_GUARANTEE, clientHealth, clientModeMetrics, clientNodes } from './client-nodes.ts'
-import { type ClientNodeSettings, connectToDestination } from './destination-client.ts'
+import { type ClientNodeSettings, connectToDestination, destinationConnectors } from './destination-client.ts'
 import { type ClientLinks, openLinks } from './open-links.ts'
 import { clientAclAdmin } from './rest/acl-admin.ts'
 import { ClientClusterAdmin } from './rest/cluster-admin.ts'
@@ -90,7 +92,7 @@ async function openNodeLinks({ settings, environment: { logger }, startup, clien
 async function serveRest({ settings, environment, startup, client, clusterId }: Start, links: Links): Promise<string> {
   const { logger, version } = environment
   const { engine, destination, forwarding, nodeCalls, tunnels } = links
-  const { membership } = links.members
+  const { membership, store } = links.members
   const { nodeId } = membership
   const mirrorTopics = () =>
     (engine.replayed ? engine.listMirrors({ link: undefined, status: undefined }) : []).flatMap(mirror =>
@@ -113,9 +115,13 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     const overrides = topic && engine.fences.trueConfigs(topic.topicId)
     return overrides && { overrides, defaultOf: (key: string) => destination.defaultTopicConfig(key) }
   }
-  const nodes = () => {
+  const nodes: NodeList['nodes'] = options => {
     const own = { version, restUrl: advertisedUrl(settings.rest, restUrl) }
-    return withOtherNodesHealth(clientNodes(parts, own), nodeId, forwarding)
+    return withOtherNodesHealth(clientNodes(parts, own, lostNodes(store)), nodeId, forwarding, options)
+  }
+  const unregister = (id: number): Promise<void> => {
+    const lost = lostNodes(store).find(node => node.nodeId === id)
+    return lost ? recordDeparture(store, lost) : refuseUnregister(id)
   }
   const restUrl: string = await startRest(
     {
@@ -130,7 +136,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
         cluster: new ClientClusterAdmin({ client, clusterId, writeGate, intendedOf }),
         groups: clientGroupAdmin(client),
         acls: clientAclAdmin(client),
-        nodes: { nodes, unregister: refuseUnregister },
+        nodes: { nodes, unregister },
         placement: clientPlacement,
         health: clientHealth(parts),
         metrics: [
@@ -146,6 +152,8 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
       accessRemedy: 'in client mode, only the principals in super.users may change anything',
       nodeId,
       file: settings.kafka,
+      credentials: settings.credentials,
+      connectors: () => destinationConnectors(client, settings.credentials),
       tlsReloadMs: settings.tlsReloadMs,
       clock,
       logger,

@@ -38,11 +38,17 @@ export async function checkBrokers(
 }
 
 async function reach(
-  { nodeId, kafka: file }: Pick<NodeSettings, 'nodeId' | 'kafka'>,
+  { nodeId, kafka: file, credentials }: Pick<NodeSettings, 'nodeId' | 'kafka' | 'credentials'>,
   joined: JoinedSettings,
   image: MetadataImage,
 ) {
-  const connections = await clusterConnections({ nodeId, joined, file, image: () => image, clock: systemClock })
+  const connections = await clusterConnections({
+    nodeId,
+    joined,
+    credentials,
+    image: () => image,
+    clock: systemClock,
+  })
   const failures: { id: number; reason: string }[] = []
   const others = javaBrokers(image).filter(broker => isActiveBroker(broker) && broker.id !== nodeId)
   try {

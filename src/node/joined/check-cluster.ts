@@ -23,7 +23,7 @@ import type { NodeSettings } from '../settings.ts'
 import { checkBrokers } from './check-brokers.ts'
 import { creationProblems } from './check-own-topics.ts'
 import { clockFaults } from './cluster-faults.ts'
-import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
+import type { JoinedSettings } from './joined-settings.ts'
 import { checkNodeKey } from './node-key-check.ts'
 
 /** For all questions together: a cluster that works answers in a moment. */
@@ -52,7 +52,7 @@ function failed(error: unknown): Checked {
 async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: Uuid | null): Promise<Checked> {
   const clock = systemClock
   const timeoutMs = joined.requestTimeoutMs
-  const security = await peerSecurity(joined.controllers, settings.kafka)
+  const security = await settings.credentials.ofPeer('controllers')
   const open = quorumConnections({ clientId: `lockstep-${settings.nodeId}-check`, security, clock, timeoutMs })
   const active = () =>
     new ActiveController({ addresses: joined.addresses, clusterId: () => clusterId, open, timeoutMs })

@@ -10,7 +10,8 @@ import type { BrokerConnection } from '../../network/broker-connection.ts'
 import { ConnectionError } from '../../network/connection-error.ts'
 import type { FrameBuffers } from '../../network/frame-buffers.ts'
 import type { BrokerConnections, OwnConnectionOptions } from '../../replica/broker-connections.ts'
-import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
+import type { NodeCredentials } from '../security/node-credentials.ts'
+import type { JoinedSettings } from './joined-settings.ts'
 
 export interface ClusterConnectionsOptions {
   /** `inter.broker.listener.name`. */
@@ -102,14 +103,13 @@ const CONNECT_MS = 10_000
 export async function clusterConnections(of: {
   readonly nodeId: number
   readonly joined: JoinedSettings
-  /** The server's properties file. */
-  readonly file: ReadonlyMap<string, string>
+  readonly credentials: NodeCredentials
   readonly image: () => MetadataImage
   readonly clock: Clock
   readonly frames?: FrameBuffers
 }): Promise<ClusterConnections> {
-  const { nodeId, joined, file, image, clock, frames } = of
-  const security = await peerSecurity(joined.brokers, file)
+  const { nodeId, joined, credentials, image, clock, frames } = of
+  const security = await credentials.ofPeer('brokers')
   const clientId = `lockstep-${nodeId}`
   const open = quorumConnections({ clientId, security, clock, timeoutMs: CONNECT_MS, requestTimeoutMs: REQUEST_MS })
   return new ClusterConnections({ listener: joined.brokers.name, open, image, frames })

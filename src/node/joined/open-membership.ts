@@ -21,7 +21,7 @@ import { retryUntil } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { type NodeSettings, numberOf } from '../settings.ts'
 import type { Startup } from '../startup.ts'
-import { type JoinedSettings, peerSecurity } from './joined-settings.ts'
+import type { JoinedSettings } from './joined-settings.ts'
 
 export interface JoiningNode {
   readonly settings: NodeSettings & { readonly joined: JoinedSettings }
@@ -105,9 +105,9 @@ export async function openMembership(node: JoiningNode, startup: Startup): Promi
 /** Makes clients of the controllers from the node's settings. */
 export async function quorumClients(node: Pick<JoiningNode, 'settings' | 'clusterId' | 'clock' | 'logger'>) {
   const { settings, clusterId, clock, logger } = node
-  const { joined, nodeId, kafka } = settings
+  const { joined, nodeId, credentials } = settings
   const { addresses, requestTimeoutMs: timeoutMs } = joined
-  const security = await peerSecurity(joined.controllers, kafka)
+  const security = await credentials.ofPeer('controllers')
   const clientId = `lockstep-${nodeId}`
   const open = quorumConnections({ clientId, security, clock, timeoutMs })
   const backoff = () => new Backoff({ initialMs: 50, maxMs: 1000, random: systemRandom })

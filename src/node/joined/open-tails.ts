@@ -18,13 +18,13 @@ const IDLE_FRAME_BYTES_MAX = 32 * 1024 * 1024
 
 /** Undefined if the node has no limit. */
 export async function openTailPeers(
-  { nodeId, joined, kafka: file, localBytesMax: bytesMax }: NodeSettings & { readonly joined: JoinedSettings },
+  { nodeId, joined, credentials, localBytesMax: bytesMax }: NodeSettings & { readonly joined: JoinedSettings },
   { image, clock }: { readonly image: () => MetadataImage; readonly clock: Clock },
   startup: Startup,
 ): Promise<TailPeers | undefined> {
   if (bytesMax === undefined) return undefined
   const frames = new FrameBuffers({ idleBytesMax: IDLE_FRAME_BYTES_MAX, clock })
-  const connections = await clusterConnections({ nodeId, joined, file, image, clock, frames })
+  const connections = await clusterConnections({ nodeId, joined, credentials, image, clock, frames })
   startup.onStop('connections for older records', () => connections.close())
   return {
     bytesMax,

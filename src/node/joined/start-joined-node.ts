@@ -42,6 +42,7 @@ import { joinedPlacement } from '../rest/placement-admin.ts'
 import { restPorts } from '../rest/rest-ports.ts'
 import { startRest } from '../rest/rest-server.ts'
 import type { NodeEnvironment, RunningNode } from '../running-node.ts'
+import { dynamicBrokerConfigs } from '../security/listeners-security.ts'
 import { type NodeSettings, numberOf } from '../settings.ts'
 import { SettingsError } from '../settings-error.ts'
 import { sourceMetrics } from '../source-metrics.ts'
@@ -66,6 +67,7 @@ import { checkNodeKey } from './node-key-check.ts'
 import { openMembership } from './open-membership.ts'
 import { openPlacement, type Placement } from './open-placement.ts'
 import { openTailPeers, tailMetrics } from './open-tails.ts'
+import { peerConnectors } from './peer-connectors.ts'
 import { rejoinProgress } from './rejoin-progress.ts'
 
 const clock = systemClock
@@ -85,6 +87,7 @@ export async function startJoinedNode(
   startup: Startup,
 ): Promise<RunningNode> {
   const entered = await enterCluster({ settings, environment, startup })
+  settings.credentials.dynamicConfigs = () => dynamicBrokerConfigs(entered.controller.image, settings.nodeId)
   const brokerConfigs = await followBrokerDefaults({ settings, environment, startup }, entered.controller)
   const cluster = { ...entered, brokerConfigs }
   const start = { settings: { ...settings, kafka: brokerConfigs.properties }, environment, startup }
@@ -136,7 +139,7 @@ async function followBrokerDefaults(
 ): Promise<BrokerDefaults> {
   const { nodeId, kafka: file, joined } = settings
   const image = () => controller.image
-  const connections = await clusterConnections({ nodeId, joined, file, image, clock })
+  const connections = await clusterConnections({ nodeId, joined, credentials: settings.credentials, image, clock })
   const defaults = new BrokerDefaults({ own: file, image, connections, clock, logger })
   startup.onStop('broker defaults', () => {
     defaults.close()
@@ -151,7 +154,13 @@ async function openReplicas({ settings, environment, startup }: Start, cluster: 
   const { fs, store, disk, controller, membership } = cluster
   const { logger } = environment
   const { nodeId, kafka: file, joined } = settings
-  const connections = await clusterConnections({ nodeId, joined, file, image: () => controller.image, clock })
+  const connections = await clusterConnections({
+    nodeId,
+    joined,
+    credentials: settings.credentials,
+    image: () => controller.image,
+    clock,
+  })
   startup.onStop('connections to other brokers', () => connections.close())
   const brokerEpoch = () => membership.brokerEpoch
   const resign = () => membership.resign()
@@ -309,10 +318,10 @@ async function serveRest(
     ...{ brokerId: nodeId, file, controller, writeGate, groups, hasAuthorizer, version, advertisedUrl },
     health,
     unregister: node => unregisterNode(controller, node),
-    nodes: () => {
+    nodes: options => {
       const own = { notReady: health.notReadyReasons(), faults: health.faults() }
       const nodes = joinedNodes({ nodeId, version, image: controller.image, engine, ...own })
-      return withOtherNodesHealth(nodes, nodeId, of.forwarding)
+      return withOtherNodesHealth(nodes, nodeId, of.forwarding, options)
     },
   })
   const ofBroker = [coordinators.metrics, quotaMetrics(of.quotas), of.placement.metrics, of.clientMetrics]
@@ -329,7 +338,12 @@ async function serveRest(
   ]
   const { forwarding, nodeCalls, tunnels } = of
   const application = { ...plain, engine, metrics, forwarding, nodeCalls, tunnels }
-  const restOptions = { ...settings, settings: settings.rest, application, controller, file, clock, logger }
+  const connectors = await peerConnectors(settings, {
+    connections: of.connections,
+    image: () => controller.image,
+    clock,
+  })
+  const restOptions = { ...settings, connectors, settings: settings.rest, application, controller, file, clock, logger }
   const restUrl = await startRest(restOptions, startup)
   plain.listensAt(restUrl)
   return restUrl

@@ -18,7 +18,10 @@ export interface RestPortsOptions extends LocalClusterOptions {
   readonly advertisedUrl: string | undefined
   readonly placement: PlacementAdmin
   /** The nodes that `GET /nodes` tells of; `restUrl` is where this one answers. */
-  readonly nodes: (of: { readonly restUrl: string }) => ReturnType<NodeList['nodes']>
+  readonly nodes: (of: {
+    readonly restUrl: string
+    readonly checksCredentials: boolean
+  }) => ReturnType<NodeList['nodes']>
   readonly unregister: NodeList['unregister']
 }
 
@@ -41,7 +44,10 @@ export function restPorts(options: RestPortsOptions): RestPorts {
     cluster: localClusterAdmin(options),
     groups: options.groups,
     acls: localAclAdmin(options),
-    nodes: { nodes: () => options.nodes({ restUrl: restUrl() }), unregister: options.unregister },
+    nodes: {
+      nodes: query => options.nodes({ restUrl: restUrl(), checksCredentials: false, ...query }),
+      unregister: options.unregister,
+    },
     listensAt(bound) {
       url = bound
     },

@@ -20,6 +20,7 @@ import { StandardAuthorizer } from '../../metadata/standard-authorizer.ts'
 import { saltedPassword } from '../../network/sasl/scram.ts'
 import { makeAuthority, type TestIdentity } from '../../network/tls/fakes/test-certificates.ts'
 import { FAKE_CLUSTER_ID, FakeEngine, fakeContext } from '../../rest/fakes/fake-engine.ts'
+import { NodeCredentials } from '../security/node-credentials.ts'
 import { Startup } from '../startup.ts'
 import { startRest } from './rest-server.ts'
 
@@ -60,6 +61,7 @@ async function fixture(t: TestContext) {
         authorizer: new StandardAuthorizer({ superUsers: new Set(), allowIfNoAcl: false }),
         nodeId: 1,
         file,
+        credentials: new NodeCredentials({ kafka: new Map(), joined: undefined, client: undefined }),
         tlsReloadMs: 1000,
         clock,
         logger: silentLogger,

@@ -8,7 +8,9 @@ import { type ListenerSecurity, openListener } from '../../network/listener-secu
 import type { RestContext } from '../../rest/context.ts'
 import { buildRestApplication } from '../../rest/server.ts'
 import { audited } from '../audited-authorizer.ts'
+import { type Connectors, CredentialWatch, credentialMetrics } from '../security/credential-watch.ts'
 import { ListenersSecurity } from '../security/listeners-security.ts'
+import type { NodeCredentials } from '../security/node-credentials.ts'
 import type { Startup } from '../startup.ts'
 import { protectFastifyFromListing } from './network-interfaces.ts'
 import { Passwords } from './passwords.ts'
@@ -29,6 +31,8 @@ export interface RestServerOptions {
   /** The server's properties file. */
   readonly file: ReadonlyMap<string, string>
   readonly tlsReloadMs: number
+  readonly credentials: NodeCredentials
+  readonly connectors?: () => Connectors
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -50,10 +54,14 @@ export async function startRest(options: RestServerOptions, startup: Startup): P
   const authenticator = new RestAuthenticator({ ...settings, passwords, security: () => security, clock, logger })
   const checks = restAccess(controller, audited(authorizer, options.logger))
   const access = options.accessRemedy === undefined ? checks : { ...checks, remedy: options.accessRemedy }
+  const watch = new CredentialWatch(options)
+  startup.onStop('credential watch', async () => watch.close())
   const page = await readUiFiles()
   const rest = await buildRestApplication(
     {
       ...options.application,
+      metrics: [...options.application.metrics, credentialMetrics(options.credentials)],
+      credentials: { nodeId: options.nodeId, error: () => watch.error, check: () => watch.check() },
       authenticator,
       access,
       ui: page,

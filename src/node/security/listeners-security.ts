@@ -10,18 +10,26 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { SerialQueue } from '../../core/serial-queue.ts'
 import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
-import { ConfigResourceType, configOverrides, scramCredentialKey } from '../../metadata/metadata-image.ts'
+import {
+  ConfigResourceType,
+  configOverrides,
+  type MetadataImage,
+  scramCredentialKey,
+} from '../../metadata/metadata-image.ts'
 import type { ListenerSecurity } from '../../network/listener-security.ts'
 import { SCRAM_MECHANISMS } from '../../network/sasl/scram.ts'
+import { expiryMsOf } from '../../network/tls/certificate-expiry.ts'
 import type { ListenerEndpoint } from '../listeners.ts'
 import { SettingsError } from '../settings-error.ts'
 import { concernsSecurity } from './listener-properties.ts'
 import { type LoadedSecurity, loadListenerSecurity } from './listener-security.ts'
+import type { NodeCredentials } from './node-credentials.ts'
 
 export interface ListenersSecurityOptions {
   readonly nodeId: number
   /** The server's properties file. */
   readonly file: ReadonlyMap<string, string>
+  readonly credentials?: NodeCredentials
   readonly controller: Pick<Controller, 'image'>
   /** How often the files are looked at. */
   readonly reloadMs: number
@@ -90,6 +98,7 @@ export class ListenersSecurity implements ImageSubscriber {
   /** What cannot be loaded leaves the listener as it is, and is tried again when it changes. Never rejects. */
   async #check(): Promise<void> {
     const { logger } = this.#options
+    this.#texts = this.#securityTexts()
     for (const secured of this.#secured.values()) {
       const { endpoint, listening, files } = secured
       const stamp = await stampOf(files, this.#texts)
@@ -112,7 +121,7 @@ export class ListenersSecurity implements ImageSubscriber {
     }
   }
 
-  #load(endpoint: ListenerEndpoint): Promise<LoadedSecurity> {
+  async #load(endpoint: ListenerEndpoint): Promise<LoadedSecurity> {
     const { controller, clock, logger } = this.#options
     const dependencies = {
       scram: (user: string, mechanism: (typeof SCRAM_MECHANISMS)[number]) =>
@@ -120,16 +129,19 @@ export class ListenersSecurity implements ImageSubscriber {
       clock,
       logger: logger.child({ component: 'network', listener: endpoint.name }),
     }
-    return loadListenerSecurity(endpoint, this.#properties(), dependencies)
+    const loaded = await loadListenerSecurity(endpoint, this.#properties(), dependencies)
+    const { cert, ca, requestCert } = loaded.security.tls?.options ?? {}
+    this.#options.credentials?.noteExpiry(
+      `listener ${endpoint.name}`,
+      expiryMsOf({ cert, ca: requestCert ? ca : undefined }),
+    )
+    return loaded
   }
 
   /** The file, under the dynamic configs of all brokers, under those of this one. */
   #properties(): Map<string, string> {
-    const { controller, nodeId, file } = this.#options
-    const dynamic = ['', String(nodeId)].flatMap(name => [
-      ...configOverrides(controller.image, { type: ConfigResourceType.BROKER, name }),
-    ])
-    return new Map([...file, ...dynamic])
+    const { controller, nodeId, file, credentials } = this.#options
+    return new Map([...(credentials?.applyTo(file) ?? file), ...dynamicBrokerConfigs(controller.image, nodeId)])
   }
 
   #securityTexts(): string {
@@ -149,3 +161,6 @@ async function stampOf(files: readonly string[], texts: string): Promise<string>
   )
   return JSON.stringify([stats, texts])
 }
+
+export const dynamicBrokerConfigs = (image: MetadataImage, nodeId: number): Map<string, string> =>
+  new Map(['', String(nodeId)].flatMap(name => [...configOverrides(image, { type: ConfigResourceType.BROKER, name })]))

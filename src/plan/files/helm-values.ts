@@ -44,7 +44,7 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
   const own = !destination
     ? new Map()
     : choice.mode === 'client'
-      ? clientModeEntries(destination)
+      ? clientModeEntries(destination, place)
       : brokerSecurity(destination, place)
   const node = inSecret('lockstep-node', own)
   const link = inSecret('lockstep-links', plan.source.access.security)

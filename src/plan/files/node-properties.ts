@@ -87,7 +87,7 @@ export function sharedWithBrokers(destination: ClusterScan, place: PlanPlace): M
 }
 
 /** What a node needs in client mode, without the destination's address. */
-export function clientModeEntries(destination: ClusterScan): Map<string, string> {
+export function clientModeEntries(destination: ClusterScan, place: PlanPlace): Map<string, string> {
   const { access, principal, defaultUser, usesIam, lacksAclChanges } = destination
   const entries = new Map([...access.security].map(([name, value]) => [`destination.${name}`, value]))
   // ACLs do not bind an IAM identity, so any name serves.
@@ -95,7 +95,8 @@ export function clientModeEntries(destination: ClusterScan): Map<string, string>
   if (name !== undefined && name !== `User:${defaultUser ?? 'ANONYMOUS'}`) entries.set('destination.principal', name)
   if (lacksAclChanges) entries.set('lockstep.client.acl.fence.enable', 'false')
   if (hasHadNodes(destination, 'joined')) entries.set('lockstep.client.status.topic', '__lockstep_client_status')
-  return entries
+  // Without it, every REST user would be an administrator, also one that is added for metrics.
+  return entries.set('super.users', `User:${place.user}`)
 }
 
 /** Links may read and call only what this plan's link needs. */
@@ -143,7 +144,10 @@ function ofMode(plan: PlanDraft, node: NodeAddress): Entries {
   const data = ['log.dirs', join(place.directory, `data-${nodeId}`)] as const
   if (!destination) return [['node.id', String(nodeId)], ['listeners', `PLAINTEXT://${kafkaAddressOf(node)}`], data]
   if (choice.mode === 'client')
-    return [['destination.bootstrap.servers', destination.access.bootstrapServers], ...clientModeEntries(destination)]
+    return [
+      ['destination.bootstrap.servers', destination.access.bootstrapServers],
+      ...clientModeEntries(destination, place),
+    ]
   const listeners = listenersOf(destination).listeners.map(
     ({ name }, index) => `${name}://${kafkaAddressOf(node, index)}`,
   )

@@ -13,15 +13,25 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
 
   app.get(
     '/readyz',
-    { schema: { summary: 'Check that metadata and link state are caught up', tags: ['node'] } },
-    (_request, reply) => {
+    {
+      schema: {
+        summary: 'Check that metadata and link state are caught up',
+        tags: ['node'],
+        querystring: Type.Object({ check_credentials: Flag }),
+      },
+    },
+    async (request, reply) => {
+      if (request.query.check_credentials === 'true') await context.credentials?.check()
       const reasons = context.health.notReadyReasons()
       if (reasons.length > 0) reply.status(503).header('retry-after', '1')
       const warnings = context.health.warnings?.() ?? []
       const status = reasons.length === 0 ? 'ready' : 'not ready'
-      return reply
-        .header('x-lockstep-version', context.version)
-        .send({ status, reasons, ...(warnings.length > 0 && { warnings }) })
+      return reply.header('x-lockstep-version', context.version).send({
+        status,
+        reasons,
+        ...(warnings.length > 0 && { warnings }),
+        credentials_error: context.credentials?.error(),
+      })
     },
   )
 

@@ -64,7 +64,10 @@ export function linkConfigRoutes(app: RestApp, context: RestContext): void {
         value: value ?? null,
       }))
       const validateOnly = query.validate_only === 'true' || body.validate_only === true
-      const report = await context.engine.alterLinkConfigs(request.params.link_name, changes, { validateOnly })
+      const report = await context.engine.alterLinkConfigs(request.params.link_name, changes, {
+        validateOnly,
+        ...(query.report === 'true' && { checksConnection: true }),
+      })
       return query.report === 'true' ? reply.send(reportData(report)) : reply.status(204).send(null)
     },
   )
@@ -115,9 +118,10 @@ function singleRoutes(app: RestApp, context: RestContext): void {
   )
 }
 
-const reportData = ({ warnings, cleared }: AlterLinkReport): LinkReport => ({
+const reportData = ({ warnings, cleared, isConnected }: AlterLinkReport): LinkReport => ({
   ...warningData(warnings),
   cleared_configs: [...cleared],
+  ...(isConnected !== undefined && { is_connected: isConnected }),
 })
 
 function linkConfigData(

@@ -8,7 +8,7 @@ import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { NodeData, NodeDataList } from '../schemas/clusters.ts'
-import { ClusterParams, listOf, PathNumber } from '../schemas/envelope.ts'
+import { ClusterParams, Flag, listOf, PathNumber } from '../schemas/envelope.ts'
 
 const operation = operationsOf('node')
 const ROOT = '/kafka/v3/clusters/:cluster_id/nodes'
@@ -17,16 +17,29 @@ const NodeParams = Type.Object({ cluster_id: Type.String(), node_id: PathNumber 
 export function nodeRoutes(app: RestApp, context: RestContext): void {
   app.get(
     ROOT,
-    operation('List Lockstep nodes: mode, version, partitions led, health', ClusterParams, NodeDataList),
+    operation('List Lockstep nodes: mode, version, partitions led, health', ClusterParams, NodeDataList, {
+      querystring: Type.Object({ check_credentials: Flag }),
+    }),
     async request => {
       const base = admit(context, request, [describeCluster])
-      const data = (await context.nodes.nodes()).map(node => nodeData(base, node))
+      const { credentials } = context
+      const checksCredentials = request.query.check_credentials === 'true'
+      const [nodes] = await Promise.all([
+        context.nodes.nodes({ checksCredentials }),
+        checksCredentials && credentials?.check(),
+      ])
+      const data = nodes.map(node => {
+        const credentialsError = node.nodeId === credentials?.nodeId ? credentials.error() : node.credentialsError
+        if (credentialsError === undefined) return nodeData(base, node)
+        const healthMessage = [credentialsError, node.healthMessage ?? []].flat().join('; ')
+        return nodeData(base, { ...node, health: 'UNHEALTHY', healthMessage, credentialsError })
+      })
       return listOf('KafkaNodeDataList', `${base}/nodes`, data) satisfies NodeDataList
     },
   )
   app.delete(
     `${ROOT}/:node_id`,
-    operation('Unregister a permanently stopped node that hosts no partitions (joined mode only)', NodeParams, 204),
+    operation('Unregister a permanently stopped node that hosts no partitions', NodeParams, 204),
     async (request, reply) => {
       admit(context, request, [alterCluster])
       const id = Number(request.params.node_id)

@@ -50,6 +50,8 @@ export const NodeData = item('KafkaNodeData', {
   health: Type.String(),
   /** null = HEALTHY. */
   health_message: nullable(Type.String()),
+  /** Present while new connections fail because of the node's own credentials or trust stores. */
+  credentials_error: Type.Optional(Type.String()),
   link_coordinator: Type.Boolean(),
 })
 export type NodeData = Static<typeof NodeData>

@@ -129,6 +129,8 @@ export const LinkReport = Type.Object({
   ...warningFields,
   /** Properties that went with the change: filters of a feature that was switched off. */
   cleared_configs: Type.Optional(Type.Array(Type.String())),
+  /** Whether a connection with changed addresses or credentials has worked. Absent if none was tried. */
+  is_connected: Type.Optional(Type.Boolean()),
   failed_over: Type.Optional(Type.Array(Type.String())),
   cluster_link_id: Type.Optional(Type.String()),
 })

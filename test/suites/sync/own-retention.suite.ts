@@ -22,7 +22,7 @@ const TOPICS = ['a.unset', 'a.archive', 'a.short', 'b.year', 'c.copied']
 async function startNode(opened: Opened, mode: string) {
   const properties = { 'log.retention.check.interval.ms': '1000' }
   if (mode === 'standalone') return { node: await opened.add(LockstepNode.start({ properties })) }
-  const kafka = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
+  const kafka = await opened.add(KafkaCluster.start({ version: '4.3.1', kafkaDefaults: true }))
   if (mode === 'joined') return { kafka, node: await opened.add(startJoinedNode(kafka, { properties })) }
   const ofClient = {
     'destination.bootstrap.servers': kafka.bootstrap,

@@ -348,6 +348,20 @@ const nodeCases: readonly AlertCase[] = [
     fires: 'never',
   },
   {
+    alert: 'LockstepCertificateExpiring',
+    series: { [`lockstep_certificate_expiry_timestamp_seconds{${node},use="brokers"}`]: '1210200x30' },
+    quiet: 9,
+    fires: 20,
+    labels: ofNode,
+  },
+  {
+    alert: 'LockstepCredentialsRefused',
+    series: { [`lockstep_credentials_refused{${node}}`]: '0x9 1x20' },
+    quiet: 12,
+    fires: 17,
+    labels: ofNode,
+  },
+  {
     alert: 'LockstepFilesNearLimit',
     series: {
       [`process_open_fds{${node}}`]: '100x9 900x30',

@@ -135,7 +135,7 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
     await member('close')
   })
 
-  test('a share group that is deleted at the source starts again at its reset position', { skip }, async () => {
+  test('a share group that is deleted at the source loses its start offset', { skip }, async () => {
     const { source, mirror } = fixture.sides
     const group = 'workers-reset'
     await earliest(source, group)
@@ -145,7 +145,6 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
       await source.call('admin-groups', { op: 'delete-share', groups: [group] })
       strictEqual((await startsAt(mirror, group))['jobs-0'] ?? -1, -1)
     }, longWait)
-    deepStrictEqual(await consume(mirror, group, 2), values(0, 2))
   })
 
   test('a share group keeps its isolation level and its start offset', { skip }, () =>
@@ -166,5 +165,6 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
     deepStrictEqual(await startsAt(sides.mirror, 'workers'), { 'jobs-0': start })
     await produce(sides.mirror, 14, 16)
     deepStrictEqual(await consume(sides.mirror, 'workers', 16 - start), values(start, 16))
+    deepStrictEqual(await consume(sides.mirror, 'workers-reset', 2), values(0, 2))
   })
 }

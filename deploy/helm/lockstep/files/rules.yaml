@@ -1,4 +1,3 @@
-# Copied from deploy/prometheus/lockstep-rules.yaml by npm run generate:chart.
 # Lockstep alerts, for rule_files in prometheus.yml. docs/generated/alerts.md is written from them.
 # They rely on the job and the label "cluster" of scrape.yaml.
 groups:
@@ -303,6 +302,27 @@ groups:
           check: "Look at event loop latency, CPU, disk latency and swap."
           remedy: "Give the node dedicated CPU and memory. Killing a hung node is safe."
           runbook: docs/generated/alerts.md#lockstepnodehung
+      - alert: LockstepCertificateExpiring
+        expr: |
+          min by (cluster, instance) (lockstep_certificate_expiry_timestamp_seconds or lockstep_link_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of node {{ $labels.instance }} expires within 14 days"
+          description: "New connections fail once it has expired, and a failover needs them."
+          check: "The labels of the two metrics name the listener, the connection or the link."
+          remedy: "Replace the key store or trust store. If your certificates are renewed later than that, lower the threshold."
+          runbook: docs/generated/alerts.md#lockstepcertificateexpiring
+      - alert: LockstepCredentialsRefused
+        expr: max by (cluster, instance) (lockstep_credentials_refused) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "New connections of node {{ $labels.instance }} fail TLS or authentication"
+          description: "Mirroring continues on the open connections, but a failover may not finish."
+          check: "`lockstep node list` shows the error."
+          remedy: "Renew the node's certificate, trust store or password. The node needs no restart."
+          runbook: docs/generated/alerts.md#lockstepcredentialsrefused
       - alert: LockstepDiskFilling
         expr: min by (cluster, instance) (lockstep_disk_free_bytes / lockstep_disk_size_bytes) < 0.15
         for: 5m

@@ -120,6 +120,9 @@ spec:
   path: /etc/lockstep-secret
   secret: { secretName: {{ quote .existingSecret }}, items: [{ key: {{ quote .key }}, path: secret.key }] }
 {{- end }}{{ end }}
+{{- with .Values.sasl.existingSecret }}
+- { name: sasl, path: /etc/lockstep-sasl, secret: { secretName: {{ quote . }} } }
+{{- end }}
 {{- with .Values.tls.existingSecret }}
 - { name: tls, path: /etc/lockstep-tls, secret: { secretName: {{ quote . }} } }
 {{- end }}

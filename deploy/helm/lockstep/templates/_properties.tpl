@@ -21,7 +21,7 @@
 {{- end }}
 {{- range $name, $value := $values.config }}{{ $_ := set $properties $name $value }}{{ end }}
 {{- range $name, $value := $properties }}
-  {{- if and (contains "${env:SASL_" (toString $value)) (not $values.sasl.existingSecret) }}
+  {{- if and (regexMatch "env:SASL_|/etc/lockstep-sasl/" (toString $value)) (not $values.sasl.existingSecret) }}
     {{- fail (printf "sasl.existingSecret is required, unless config sets %s" $name) }}
   {{- end }}
   {{- /* toJson prints large numbers without an exponent. */}}
@@ -61,7 +61,7 @@ ssl.keystore.key: ${file:/etc/lockstep-tls/tls.key}
 ssl.keystore.certificate.chain: ${file:/etc/lockstep-tls/tls.crt}
 {{- end }}
 {{- if .passwordKey }}
-ssl.keystore.password: ${env:KEY_STORE_PASSWORD}
+ssl.keystore.password: ${file:/etc/lockstep-tls/{{ .passwordKey }}}
 {{- end }}
 {{- if .caKey }}
 ssl.truststore.location: /etc/lockstep-tls/{{ .caKey }}
@@ -108,8 +108,8 @@ destination.security.protocol: {{ .protocol }}
 {{- if hasPrefix "SASL_" .protocol }}
 destination.sasl.mechanism: {{ .saslMechanism }}
 {{- if and (regexMatch "^(PLAIN|SCRAM)" .saslMechanism) (not (hasKey $.Values.config "destination.sasl.jaas.config")) }}
-destination.sasl.username: ${env:SASL_USERNAME}
-destination.sasl.password: ${env:SASL_PASSWORD}
+destination.sasl.username: ${file:/etc/lockstep-sasl/username}
+destination.sasl.password: ${file:/etc/lockstep-sasl/password}
 {{- end }}
 {{- end }}
 {{- if .caSecret }}
@@ -124,10 +124,10 @@ destination.ssl.keystore.certificate.chain: ${file:/etc/lockstep-destination/tls
 
 {{/* Takes a listener name and a SASL mechanism. */}}
 {{- define "lockstep.jaas" -}}
-{{- $login := `required username="${env:SASL_USERNAME}" password="${env:SASL_PASSWORD}"` -}}
+{{- $login := `required username="${file:/etc/lockstep-sasl/username}" password="${file:/etc/lockstep-sasl/password}"` -}}
 listener.name.{{ first . | lower }}.{{ last . | lower }}.sasl.jaas.config: org.apache.kafka.common.security.
 {{- if eq (last .) "PLAIN" -}}
-plain.PlainLoginModule {{ $login }} user_${env:SASL_USERNAME}="${env:SASL_PASSWORD}";
+plain.PlainLoginModule {{ $login }} user_${file:/etc/lockstep-sasl/username}="${file:/etc/lockstep-sasl/password}";
 {{- else -}}
 scram.ScramLoginModule {{ $login }};
 {{- end }}

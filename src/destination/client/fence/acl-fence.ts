@@ -157,6 +157,11 @@ export class AclFence {
     const deny = this.#acls
       .covering(topic)
       .find(acl => deniesWrite(acl) && (acl.principal === EVERYONE || own.has(acl.principal)) && !isReplaced(acl))
+    if (deny && isFenceDeny(deny) && this.#denied.get(topic)?.includes(deny.principal))
+      return (
+        `the write fence stops ${deny.principal}, because the link coordinator runs as another principal. ` +
+        'Restart the other nodes with the same user, and they correct the fence'
+      )
     return (
       deny &&
       `the ACL "${formatAcl(deny)}" stops the nodes too. Delete it with kafka-acls.sh, or replace it with DENY ` +
@@ -351,7 +356,15 @@ export class AclFence {
   /** The link writes the state topic. If its name is uncertain, every principal that may do so is spared. */
   #ownPrincipals(): ReadonlySet<string> {
     const known = this.#knownPrincipals()
-    return new Set(known.length > 0 ? known : [...this.#options.likelyPrincipals, ...this.#stateWriters()])
+    // Only nodes get a grant on Lockstep's own names, as their new user does before a rolling restart.
+    const ofNodes = this.#acls
+      .covering(clientStateTopicName)
+      .filter(acl => grantsWrite(acl) && acl.resourceName.startsWith('__lockstep') && acl.principal !== EVERYONE)
+    return new Set(
+      known.length > 0
+        ? [...known, ...ofNodes.map(({ principal }) => principal)]
+        : [...this.#options.likelyPrincipals, ...this.#stateWriters()],
+    )
   }
 
   #writers(topic: string, own: ReadonlySet<string>, coming: readonly AclBinding[] = []): Set<string> {

@@ -22,6 +22,8 @@ export interface Roster {
   readonly nodes: readonly GroupNode[]
   /** False while requests of a node that did not drain may be in flight. */
   readonly isClean: boolean
+  /** The nodes that have left without a clean shutdown, and that no new node has replaced. */
+  readonly lost?: readonly GroupNode[]
 }
 
 const departureKey = (nodeId: number): string => `node/${nodeId}/departed`
@@ -32,6 +34,14 @@ const SETTLED_MS = 5 * 60_000
 export function rosterIn(replica: StateReplica): Roster | undefined {
   const value = replica.stored.get(ROSTER_KEY)
   return value && (JSON.parse(value.toString()) as Roster)
+}
+
+const hasDeparted = (store: Pick<Store, 'get'>, { nodeId, incarnation }: GroupNode): boolean =>
+  store.get(departureKey(nodeId))?.toString() === incarnation
+
+export function lostNodes(store: Pick<Store, 'get'>): GroupNode[] {
+  const { lost = [] } = JSON.parse(store.get(ROSTER_KEY)?.toString() ?? '{}') as Partial<Roster>
+  return lost.filter(node => !hasDeparted(store, node))
 }
 
 /** Records that the node has drained its writers, and will never take a lease again. */
@@ -105,9 +115,13 @@ export class RosterWriter {
 }
 
 function nextRoster(previous: Roster | undefined, { id, nodes }: Assignment, replica: StateReplica): Roster {
-  const hasDrained = ({ nodeId, incarnation }: GroupNode): boolean =>
-    nodes.some(node => node.incarnation === incarnation) ||
-    replica.stored.get(departureKey(nodeId))?.toString() === incarnation
+  const hasDrained = (known: GroupNode): boolean =>
+    nodes.some(node => node.incarnation === known.incarnation) || hasDeparted(replica.stored, known)
+  const isIn = (some: readonly GroupNode[], { nodeId }: GroupNode): boolean => some.some(node => node.nodeId === nodeId)
+  const known = [...(previous?.lost ?? []), ...(previous?.nodes ?? [])]
+  // A node that returns after a clean shutdown replaces no other.
+  const added = nodes.filter(node => !isIn(known, node) && !replica.stored.get(departureKey(node.nodeId)))
+  const lost = known.filter(node => !isIn(nodes, node) && !hasDrained(node)).slice(added.length)
   const isClean = !previous || (previous.isClean && previous.nodes.every(hasDrained))
-  return { assignmentId: id, sequence: (previous?.sequence ?? 0) + 1, nodes, isClean }
+  return { assignmentId: id, sequence: (previous?.sequence ?? 0) + 1, nodes, isClean, ...(lost.length > 0 && { lost }) }
 }

@@ -3,7 +3,7 @@
 import { mapAll } from '../../../core/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { coded } from '../../../core/warnings.ts'
-import type { AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
+import type { AlterLinkOptions, AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
@@ -21,6 +21,7 @@ import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
+import { CONNECTION_KEY, connectionError, dialsSource } from './planned-link.ts'
 import { writeWarnings } from './write-warnings.ts'
 
 type Changes = readonly LinkConfigChange[]
@@ -32,7 +33,7 @@ export async function alterLinkConfigs(
     AcceptingContext &
     Pick<OperationContext, 'linkChanges' | 'secrets' | 'nodes' | 'runtime'>,
   subject: { link: string; changes: Changes | ((present: LinkRecord['configs']) => Changes) },
-  options: { validateOnly: boolean },
+  options: AlterLinkOptions,
 ): Promise<AlterLinkReport> {
   const link = requireLink(context, subject.link)
   const changesTo = ({ configs }: LinkRecord): Changes =>
@@ -40,6 +41,11 @@ export async function alterLinkConfigs(
   const decide = (current: LinkRecord): Decided => decided(current, changesTo(current), context)
   let altered = decide(link)
   await assertNodesSupport(context, altered.configs.overrides, link.configs)
+  const isTried =
+    options.checksConnection &&
+    dialsSource(altered.configs) &&
+    changesTo(link).some(({ name }) => CONNECTION_KEY.test(name))
+  const refusal = isTried && (await connectionError(context, { name: link.name, configs: altered.configs }))
   const synced = copiedTopicConfigs(altered.configs)
   const mirrors = context.desired.mirrorsOf(link.linkId).filter(isComparable)
   const deletions = (await mapAll(mirrors, record => deletionWarnings(context, record, { synced }))).flat()
@@ -60,10 +66,18 @@ export async function alterLinkConfigs(
     await context.reconcile()
     await acceptOwnRetention(context, limited.filter(keepsSourceRecords))
   }
-  const previews = options.validateOnly ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
+  const previews =
+    options.validateOnly && !refusal ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
   return {
-    warnings: [...deletions, ...altered.warnings, ...coded('LINK_CHECK', ...ofWrites), ...previews],
+    ...(isTried && { isConnected: !refusal }),
+    warnings: [
+      ...coded('LINK_CHECK', refusal && `A connection with the new properties fails: ${refusal}`),
+      ...deletions,
+      ...altered.warnings,
+      ...coded('LINK_CHECK', ...ofWrites),
+      ...previews,
+    ],
     cleared: altered.cleared,
   }
 }

@@ -18,12 +18,11 @@ import { mirrorNameOf, planMirror, previewMirror } from '../mirrors/plan-mirror.
 import { previewRetention } from '../mirrors/retention-change.ts'
 import { takenNames } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
-import { type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
+import { CONNECTION_KEY, dialsSource, type PlannedLinkContext, withPlannedLink } from './planned-link.ts'
 import { returningTopic } from './source-topics.ts'
 
 type Context = PlannedLinkContext & Pick<OperationContext, 'secrets'>
 
-const CONNECTION_KEY = /^(bootstrap\.servers|security\.protocol|sasl\.|ssl\.)/
 const CONCURRENT_CHECKS = 256
 
 export function definitionOf(stored: ReadonlyMap<string, string>, secrets: SecretBox | undefined): LinkDefinition {
@@ -41,11 +40,10 @@ export async function checkDefinition(context: Context, request: DefinitionReque
   if (existing) checkSchemaChanges(existing, configs)
   const wanted = definitionOf(configs.overrides, context.secrets)
   const current = existing ? declaredConfigs(existing.configs, context.secrets) : wanted.configs
-  const dialsSource = configs.must('link.mode') !== 'SOURCE' && configs.must('connection.mode') === 'OUTBOUND'
   const reconnects = [...current.keys(), ...wanted.configs.keys()].some(
     key => CONNECTION_KEY.test(key) && current.get(key) !== wanted.configs.get(key),
   )
-  const needsSource = request.newMirrors.length > 0 || (dialsSource && reconnects)
+  const needsSource = request.newMirrors.length > 0 || (dialsSource(configs) && reconnects)
   const recreatedTopics = [...request.deletedTopics].filter(
     topic => existing && returningTopic(context, { link: existing, configs }, topic),
   )

@@ -1,4 +1,7 @@
 /** Connects to the source with properties that are not stored yet, for checks that change nothing. */
+
+import { messageOf } from '../../../core/errors.ts'
+import { withDeadline } from '../../../core/time-limit.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { connectionSettings } from '../../config/connection-settings.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -44,3 +47,17 @@ export async function withPlannedLink<T>(
     await source.close()
   }
 }
+
+export const CONNECTION_KEY = /^(bootstrap\.servers|security\.protocol|sasl\.|ssl\.)/
+
+export const dialsSource = (configs: LinkConfigs): boolean =>
+  configs.must('link.mode') !== 'SOURCE' && configs.must('connection.mode') === 'OUTBOUND'
+
+const CONNECT_MS = 15_000
+
+/** Undefined if the source accepts a connection with these properties. */
+export const connectionError = (
+  context: PlannedLinkContext,
+  link: Parameters<typeof withPlannedLink>[1],
+): Promise<string | undefined> =>
+  withDeadline(context.clock, CONNECT_MS, () => withPlannedLink(context, link, async () => undefined)).catch(messageOf)

@@ -17,7 +17,7 @@ export const clientPlacement: PlacementAdmin = {
 }
 
 export const refuseUnregister: NodeList['unregister'] = refuse(
-  'unregistering a node',
+  'unregistering a running node',
   'nodes are not registered as brokers',
   'stop the node, and it disappears from the list',
 )
