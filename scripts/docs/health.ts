@@ -62,8 +62,8 @@ export const healthPage = (): Page => ({
     '## Warnings',
     'Beside `warnings`, a response has `warning_codes` in the same order. A finding can have such a `code` too.',
     table(
-      ['code', 'meaning'],
-      Object.entries(warningCodes).map(([name, meaning]) => [code(name), meaning]),
+      ['code', 'in a drill', 'meaning'],
+      Object.entries(warningCodes).map(([name, { drill, meaning }]) => [code(name), drill, meaning]),
     ),
     '## Incidents',
     '`lockstep mirror history` shows the partitions and offsets of an incident.',

@@ -15,12 +15,14 @@ export interface Finding<Status extends FindingStatus = FindingStatus> {
   readonly hint?: string
   /** Present if an operation reports the same as a warning. */
   readonly code?: WarningCode
+  /** No application is known to be affected, so a drill only warns. */
+  readonly uncertain?: boolean
   /** Shell commands that apply the remedy. */
   readonly commands?: string[]
 }
 
-/** The subjects of an INFO about settings that could not be read, if none of their values could be a warning. */
-export const optionalSubjects = ['client quotas', 'SCRAM users'] as const
+/** The subjects of an INFO about settings that could not be read, if no value could be a warning, or the ACLs stand in for them. */
+export const optionalSubjects = ['client quotas', 'SCRAM users', 'transactional ids'] as const
 export type OptionalSubject = (typeof optionalSubjects)[number]
 
 export const finding = <Status extends FindingStatus>(

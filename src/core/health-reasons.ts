@@ -6,6 +6,8 @@ export type HealthLevel = (typeof healthLevels)[number]
 
 export interface HealthRow {
   readonly level: HealthLevel
+  /** Present if the reason weighs more in a drill than its level says. */
+  readonly drill?: 'FAILED' | 'UNKNOWN'
   /** Completes "3 mirrors ...". */
   readonly words: string
   /** Markdown for the reference, like `remedy`. The message of a condition has the details of both. */
@@ -207,6 +209,7 @@ const rows = {
   },
   LINK_STATE_BLOCKED: {
     level: 'DEGRADED',
+    drill: 'FAILED',
     words: 'cannot change state',
     cause: 'The state topic cannot be written, which blocks mirror actions.',
     remedy: 'Restart the brokers that replicate the state topic.',
@@ -244,6 +247,7 @@ const rows = {
   },
   LINK_ERROR: {
     level: 'DEGRADED',
+    drill: 'UNKNOWN',
     words: 'on a link with an error',
     cause: 'The probe of the source fails.',
     remedy: 'Remove the cause that the message names.',
@@ -320,6 +324,7 @@ const rows = {
   },
   FENCE_NOT_REMOVABLE: {
     level: 'DEGRADED',
+    drill: 'FAILED',
     words: 'with a fence that cannot be removed',
     cause: "In client mode, the nodes may no longer delete the fence's ACLs, so no stop can finish.",
     remedy: "Grant the nodes' principal ALTER on the cluster.",
@@ -335,6 +340,7 @@ const rows = {
   },
   COMPARISON_FAILING: {
     level: 'DEGRADED',
+    drill: 'UNKNOWN',
     words: 'that cannot be compared',
     cause:
       'The [comparison of the records](../comparison.md#records) has failed three times, and no other reason explains that.',
@@ -345,6 +351,7 @@ const rows = {
   },
   TASK_FAILING: {
     level: 'DEGRADED',
+    drill: 'FAILED',
     words: 'with a failing task',
     cause: 'A sync task fails.',
     remedy: 'Remove the cause that the message names.',
@@ -381,6 +388,7 @@ const rows = {
   },
   NOT_CAUGHT_UP: {
     level: 'DEGRADED',
+    drill: 'FAILED',
     words: 'catching up',
     cause: 'A partition has not caught up since its node started.',
     remedy: 'Wait. If the lag does not shrink, check bandwidth, throttles and source quotas.',

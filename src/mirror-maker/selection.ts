@@ -59,7 +59,12 @@ export function selectTopics(connector: Connector, policy: Policy, context: Poli
       `A link does not create mirrors of a registry's or a vendor's own topics, such as ${skipped[0]}. ` +
         'If you need one, list it under "mirrors".',
     )
-  return { filters, included, hasExclusions: exclude !== undefined, byName: named.filter(isLeftOutOfAutoCreate) }
+  return {
+    filters,
+    included,
+    hasExclusions: exclude !== undefined,
+    byName: named.filter(name => isLeftOutOfAutoCreate(name)),
+  }
 }
 
 export function selectGroups(connector: Connector, context: PolicyContext): Filter[] {

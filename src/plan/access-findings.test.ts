@@ -48,7 +48,7 @@ test('a synced wildcard that closes an open destination is no difference, and a 
   const acls = ['a', 'b'].map(user => acl(`ALLOW ${user} READ TOPIC *`))
   strictEqual(
     lines({ acls, scramUsers }, {}, { destinationAllowsEveryone: undefined }),
-    'WARNING User:a, User:b: The user has SCRAM credentials only at the source.',
+    'WARNING User:a, User:b: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
   )
 })
 

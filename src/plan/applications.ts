@@ -1,5 +1,6 @@
 /** Recognizes the topics of Kafka Streams, Kafka Connect and MirrorMaker 2 by their names and groups. */
-import { CONNECT_OFFSETS } from '../link/config/recovery-configs.ts'
+
+import { CONNECT_OFFSETS, isMskConnectOffsets } from '../core/connect-topics.ts'
 import type { SourceScan } from './scan/source-scan.ts'
 import { isStreamsTopic } from './scan/streams-scan.ts'
 
@@ -18,7 +19,7 @@ export function applicationsOf({ selected, groups = [] }: Pick<SourceScan, 'sele
   const names = selected.map(({ name }) => name)
   const workers = groups.flatMap(({ groupId, protocolType }) => (protocolType === 'connect' ? groupId : []))
   const connect = selected
-    .filter(({ name, isCompacted }) => isCompacted !== false && CONNECT_STORE.test(name))
+    .filter(({ name, isCompacted }) => isMskConnectOffsets(name) || (isCompacted !== false && CONNECT_STORE.test(name)))
     .map(({ name }) => name)
     .filter(
       name => /connect(?!ion)/i.test(name) || CONNECT_OFFSETS.test(name) || workers.some(group => name.includes(group)),
@@ -26,7 +27,7 @@ export function applicationsOf({ selected, groups = [] }: Pick<SourceScan, 'sele
   return {
     streams: names.filter(isStreamsTopic),
     connect,
-    connectOffsets: connect.filter(name => /offsets?$/i.test(name)),
+    connectOffsets: connect.filter(name => /offsets?$/i.test(name) || isMskConnectOffsets(name)),
     mirrorMaker: names.filter(name => MIRROR_MAKER.test(name)),
   }
 }

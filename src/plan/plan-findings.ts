@@ -1,5 +1,6 @@
 /** What will not move, what needs care and what could not be read. */
 
+import { CREATE_STATUS_TOPIC } from '../core/connect-topics.ts'
 import { CONTROL_BATCH_READERS } from '../core/control-batch-readers.ts'
 import { type Finding, type FindingStatus, finding, worstFirst } from '../core/findings.ts'
 import { listed } from '../core/listed.ts'
@@ -157,6 +158,13 @@ function ofTopics(plan: Facts): Finding[] {
         : "The source's socket.send.buffer.bytes limits the copy at this latency. Set it to -1.",
     ),
     ...about('INFO', 'topics', source.leftOut, list => `The link does not mirror ${list} automatically.`),
+    ...about(
+      'WARNING',
+      'topics',
+      source.connectStatus ?? [],
+      list =>
+        `The link excludes ${list}, because new workers would show the old workers' status. ${CREATE_STATUS_TOPIC}`,
+    ),
     ...when(
       source.leftOut.includes('_schemas'),
       'WARNING',

@@ -251,3 +251,14 @@ test('a source that closes the connection at DescribeClientQuotas fails no other
   assert.equal(server.connectionCount, 1, 'the shared connection is still open')
   assert.equal((await during(until, send())).get(0), 0)
 })
+
+test('a probe outlives the bootstrap servers, and reports their loss', async t => {
+  const { kafka, open, until } = await startBench(t, { brokers: 2 })
+  const source = open({ bootstrapServers: [`127.0.0.1:${kafka.brokers.get(1)?.server.port}`] })
+  kafka.addTopic('orders', [2])
+  await during(until, source.listOffsets('orders', [0], { spec: 'latest', isolation: 'read_uncommitted' }))
+  await kafka.stopBroker(1)
+  assert.match((await during(until, source.probe([]))).bootstrapError ?? '', /ECONNREFUSED|refused/)
+  await kafka.stopBroker(2)
+  await assert.rejects(during(until, source.probe([])), SourceError)
+})

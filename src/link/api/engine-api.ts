@@ -482,6 +482,8 @@ export interface LinkEngine {
     request: MirrorActionOptions & {
       selection: MirrorSelection
       validateOnly: boolean
+      /** For the dry run of a failover. It runs the periodic offset and ACL syncs first, and waits longer for the source. */
+      isDrill?: boolean
       awaitExport?: boolean | undefined
       exported?: readonly ExportedRange[] | undefined
     },

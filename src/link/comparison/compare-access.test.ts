@@ -221,3 +221,22 @@ test("an operator's own write block at the source is one finding, and no gain of
     /^WARNING A source ACL denies all writes to the topic orders\.[^\n]*$/,
   )
 })
+
+test('the loss of a permission that is in use is a lockout', () => {
+  const source = cluster(false, acl('ALLOW app WRITE TOPIC orders'))
+  const statusOf = (more: Partial<AccessComparison>) => compare(source, cluster(false), more)[0]?.status
+  const resources = [topic('orders', 'WRITE')]
+  deepStrictEqual(
+    [statusOf({ resources }), statusOf({ resources, lockout: 'INFO' }), statusOf({})],
+    ['FAILED', 'WARNING', 'WARNING'],
+  )
+})
+
+test('an ACL on unused, unselected groups is a detail', () => {
+  const ofTopic = acl('ALLOW app READ TOPIC orders')
+  const source = cluster(false, ofTopic, acl('ALLOW app READ GROUP console-*'), acl('ALLOW app READ GROUP live'))
+  const text = lines(source, cluster(false, ofTopic), {
+    isUnusedGroup: (name, isPrefix) => isPrefix && name === 'console-',
+  })
+  match(text, /^INFO .* console-\* .*\nWARNING .* live /)
+})

@@ -39,6 +39,8 @@ export interface AccessComparison {
   /** As it will be after the promote. */
   readonly destination: AccessFacts
   readonly resources: readonly UsedResource[]
+  /** True if the link does not select this group or prefix of the source, and no such group has members. */
+  readonly isUnusedGroup?: ((name: string, isPrefix: boolean) => boolean) | undefined
   /** What the link puts in front of the names of groups. */
   readonly groupPrefix: string
   /** The status of a certain lockout. With INFO, the operator has accepted every loss of access without an ACL. */
@@ -126,8 +128,15 @@ export function compareAccess(comparison: AccessComparison): Finding[] {
     const isUser = (principal: string): boolean =>
       principals.has(principal) && (principal === EVERYONE || users.has(principal) || users.has(EVERYONE))
     const isNeeded = [...principals].some(principal => isUser(principal) && !isOwn(source, principal))
-    if (pair.here.kind === 'unknown') return [pair, isNeeded ? [unknownDefault('WARNING')] : []] as const
-    return [pair, changes(context, pair, { operations: ~0, lossesOf: isUser })] as const
+    const { type, sourceName } = resource
+    const isUnused =
+      type === 'GROUP' && comparison.isUnusedGroup?.(sourceName.replace(ANY_REST, ''), sourceName.endsWith(ANY_REST))
+    const status = isUnused ? 'INFO' : 'WARNING'
+    if (pair.here.kind === 'unknown') return [pair, isNeeded ? [unknownDefault(status)] : []] as const
+    return [
+      pair,
+      changes(context, pair, { operations: ~0, lossesOf: isUser }).map((each): Difference => ({ ...each, status })),
+    ] as const
   })
   return [...merged([...ofResources, ...ofPatterns], comparison), ...iamFindings(comparison)]
 }
@@ -204,7 +213,8 @@ function differencesOf(context: Context, pair: Pair, resource: UsedResource): Di
   const { use } = TYPES[type]
   if (here.kind === 'unknown') return [unknownDefault(there.kind === 'closed' ? 'INFO' : 'WARNING')]
   if (there.kind === 'acls' || there.kind === 'closed') {
-    if (type !== 'TOPIC' || !context.denied.has(resource.sourceName)) return changes(context, pair, { operations: ~0 })
+    if (type !== 'TOPIC' || !context.denied.has(resource.sourceName))
+      return changes(context, pair, { operations: ~0, uses: operationsOf(...resource.uses) })
     const text = ['A source ACL denies all writes to', '. If synced, it blocks the promoted topic.'] as const
     return [
       { status: 'WARNING', code: 'WRITES_REFUSED', text },
@@ -261,9 +271,17 @@ const whoIs = ({ principal, host }: Requester): string => (host === ANY_HOST ? p
 
 /** The losses and gains of each class of clients. With `lossesOf`, only the losses of those principals. */
 function changes(
-  { source, destination, known }: Context,
+  { source, destination, known, lockout }: Context,
   { type, there, here }: Pair,
-  { operations, lossesOf }: { readonly operations: Operations; readonly lossesOf?: (principal: string) => boolean },
+  {
+    operations,
+    uses = 0,
+    lossesOf,
+  }: {
+    readonly operations: Operations
+    readonly uses?: Operations
+    readonly lossesOf?: (principal: string) => boolean
+  },
 ): Difference[] {
   const compared = operations & (TYPES[type].use | TYPES[type].others)
   const changed = (requester: Requester) => {
@@ -285,10 +303,13 @@ function changes(
     const found: Difference[] = []
     if (lost !== 0) {
       const after = ' at the destination. Grant that there, or remove the DENY that overrides the grant.'
+      // Kafka does not report which principal uses a resource, so each one that may do so counts.
+      const isLockout =
+        lockout === 'FAILED' && (lost & uses) !== 0 && !destination.usesIam && !destination.admitsAnonymous
       found.push({
-        status: 'WARNING',
+        status: isLockout ? 'FAILED' : 'WARNING',
         code: 'ACCESS_LOST',
-        text: [`${whoIs(requester)} loses ${wordsOf(lost)} on`, after],
+        text: [`${whoIs(requester)} loses ${wordsOf(lost)} on`, isLockout ? `${after} ${ACCEPTING}` : after],
       })
     }
     if (gained !== 0 && !lossesOf && !isOwn(destination, principal))

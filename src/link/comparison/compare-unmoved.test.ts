@@ -3,7 +3,7 @@ import { deepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { acl, facts, topic } from '../fakes/access-facts.ts'
 import type { AccessFacts, ClientQuota } from '../ports/index.ts'
-import { compareUnmoved } from './compare-unmoved.ts'
+import { compareUnmoved, revokedUsers } from './compare-unmoved.ts'
 
 const acls = ['app', 'tls', 'link'].map(user => acl(`ALLOW ${user} READ TOPIC orders`))
 const rules = { kind: 'acls', acls: [...acls, acl('ALLOW other READ TOPIC audit')], allowsIfNoAcl: true } as const
@@ -26,13 +26,13 @@ const quota = (entity: Record<string, string | null>, values: Record<string, num
 test('the users of the resources are named, and so is a user without ACLs, who may be a super user', () => {
   const source = scram({ app: [1], link: [1], other: [1], root: [2] })
   deepStrictEqual(lines(source, {}), [
-    'WARNING User:app: The user has SCRAM credentials only at the source.',
+    'WARNING User:app: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
     'INFO User:link: The link authenticates as this user. The destination does not need it.',
-    'WARNING User:root: The user has SCRAM credentials only at the source.',
+    'WARNING User:root: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
     'INFO User:tls: The user does not use SCRAM. Test its authentication at the destination.',
   ])
   deepStrictEqual(lines(source, scram({ app: [1], link: [1], root: [2] }), 'without-acl'), [
-    'WARNING User:other: The user has SCRAM credentials only at the source.',
+    'WARNING User:other: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
     'INFO User:tls: The user does not use SCRAM. Test its authentication at the destination.',
   ])
 })
@@ -68,5 +68,21 @@ test('users and quotas that could not be read are unknown, and not missing', () 
       'WARNING destination: The SCRAM users of the destination are unknown: denied.',
       'INFO client quotas: The client quotas of the destination are unknown: denied.',
     ],
+  )
+})
+
+test('a user without ACLs is uncertain, and a user with ACLs that only the destination has is revoked', () => {
+  const comparison = {
+    source: facts({ rules, ...scram({ link: [1], root: [1] }) }),
+    destination: facts(scram({ app: [1], other: [1], local: [1] })),
+    resources: [topic('orders')],
+  }
+  deepStrictEqual(
+    compareUnmoved(comparison).flatMap(({ subject, uncertain }) => (uncertain ? subject : [])),
+    ['User:root'],
+  )
+  deepStrictEqual(
+    revokedUsers(comparison).map(({ subject }) => subject),
+    ['User:app'],
   )
 })

@@ -12,6 +12,8 @@ type Comparison = Pick<AccessComparison, 'source' | 'destination' | 'resources'>
 interface Users {
   /** Those that an ACL names. */
   readonly named: readonly string[]
+  /** A user needs no ACL of its own. */
+  readonly isOpen: boolean
   readonly includes: (user: string) => boolean
 }
 
@@ -26,13 +28,14 @@ export function compareUnmoved(comparison: Comparison): Finding[] {
 }
 
 function sourceUsers({ source: { rules }, resources }: Comparison): Users {
-  if (rules.kind !== 'acls') return { named: [], includes: () => true }
+  if (rules.kind !== 'acls') return { named: [], isOpen: true, includes: () => true }
   const users = usersOf(new EffectiveAccess(rules), resources)
   const known = new Set(rules.acls.map(({ principal }) => principal))
   return {
     named: [...(users.has(EVERYONE) ? known : users)].flatMap(
       principal => /^User:(?!\*$|ANONYMOUS$)(.+)$/.exec(principal)?.[1] ?? [],
     ),
+    isOpen: users.has(EVERYONE),
     // A user without any ACL may be a super user.
     includes: user => users.has(EVERYONE) || users.has(`User:${user}`) || !known.has(`User:${user}`),
   }
@@ -60,10 +63,33 @@ function compareScramUsers({ source, destination }: Comparison, users: Users): F
       return finding('INFO', principal, 'The link authenticates as this user. The destination does not need it.')
     if (wanted.length === 0)
       return finding('INFO', principal, 'The user does not use SCRAM. Test its authentication at the destination.')
-    if (!present) return finding('WARNING', principal, 'The user has SCRAM credentials only at the source.')
+    // A user that no ACL names may be a broker or an administrator of the source.
+    const doubt = !users.named.includes(user) && !users.isOpen && { uncertain: true }
+    if (!present)
+      return {
+        ...finding(
+          'WARNING',
+          principal,
+          'The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
+        ),
+        ...doubt,
+      }
     const text = `The user has ${listed(lacking.map(mechanism => MECHANISMS[mechanism] ?? mechanism))} credentials only at the source.`
-    return finding(lacking.length === wanted.length ? 'WARNING' : 'INFO', principal, text)
+    return { ...finding(lacking.length === wanted.length ? 'WARNING' : 'INFO', principal, text), ...doubt }
   })
+}
+
+/** Deleting a user's credentials at the source revokes its access there, even if its ACLs remain. */
+export function revokedUsers(comparison: Comparison): Finding[] {
+  const { source, destination } = comparison
+  const [there, here] = [source.scramUsers, destination.scramUsers]
+  if (isUnread(there) || isUnread(here) || there.size === 0) return []
+  const own = [...source.ownPrincipals, ...destination.ownPrincipals]
+  const message =
+    'The user has ACLs, but SCRAM credentials only at the destination. If it was deleted at the source, delete it at the destination too.'
+  return sourceUsers(comparison)
+    .named.filter(user => here.has(user) && !there.has(user) && !own.includes(`User:${user}`))
+    .map(user => ({ ...finding('WARNING', `User:${user}`, message), code: 'USER_REVOKED' }))
 }
 
 const entityText = ({ entity }: ClientQuota): string =>

@@ -1,4 +1,6 @@
 /** The link properties about recovery points and failovers, as the engine uses them. */
+
+import { CONNECT_OFFSETS, isMskConnectOffsets } from '../../core/connect-topics.ts'
 import type { LinkConfigs } from './link-configs.ts'
 
 export const REWIND_KEY = 'consumer.offset.rewind.max.ms'
@@ -15,12 +17,10 @@ export const takesRecoveryPoints = (configs: LinkConfigs): boolean =>
 
 /** The property takes the name on either cluster. */
 export const isProgressTopic = (configs: LinkConfigs, sourceTopic: string): boolean =>
+  (isMskConnectOffsets(sourceTopic) && takesRecoveryPoints(configs)) ||
   configs
     .must(PROGRESS_KEY)
     .some(name => name === sourceTopic || name === configs.must('cluster.link.prefix') + sourceTopic)
-
-/** The usual names of Kafka Connect's `offset.storage.topic`, also with Debezium, Strimzi and MSK Connect. */
-export const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i
 
 /** Suggests the property for a topic that looks like a progress topic, unless the link names it. */
 export function progressTopicHint(configs: LinkConfigs, sourceTopic: string): string | undefined {
@@ -30,3 +30,9 @@ export function progressTopicHint(configs: LinkConfigs, sourceTopic: string): st
     'or source connectors can skip records after a failover.'
   )
 }
+
+const DRILL_TIMEOUT_MS = 8000
+
+/** A failover cannot wait for a source that may be lost. A drill can, and must not take a slow source for a lost one. */
+export const sourceTimeoutMs = (configs: LinkConfigs, { isDrill }: { readonly isDrill?: boolean }): number =>
+  Math.max(configs.must(SOURCE_TIMEOUT_KEY), isDrill ? DRILL_TIMEOUT_MS : 0)

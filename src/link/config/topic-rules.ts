@@ -1,8 +1,9 @@
 /** Which topics may be mirrored, under which names, which of their configs a link owns, and how it names groups. */
 import { CANARY_PREFIX } from '../../core/canary-names.ts'
+import { isMskConnectOffsets } from '../../core/connect-topics.ts'
 import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
-import { isSelectedFor, parseNameFilters } from './name-filters.ts'
+import { isSelected, isSelectedFor, type NameFilter, parseNameFilters } from './name-filters.ts'
 
 /** Topic configs that always equal the source's. */
 export const alwaysCopied = [
@@ -61,9 +62,13 @@ const vendorPrefixes: readonly string[] = [
   CANARY_PREFIX,
 ]
 
-/** Topics that can be mirrored on request, but are never auto-created. */
-export const isLeftOutOfAutoCreate = (topic: string): boolean =>
-  leftOutOfAutoCreate.has(topic) || vendorPrefixes.some(prefix => topic.startsWith(prefix))
+/** Topics that are auto-created only if a filter names them. The positions of connectors belong to the applications. */
+export function isLeftOutOfAutoCreate(topic: string, filters: readonly NameFilter[] = []): boolean {
+  const isSpecial = leftOutOfAutoCreate.has(topic) || vendorPrefixes.some(prefix => topic.startsWith(prefix))
+  if (!isSpecial || isMskConnectOffsets(topic)) return false
+  const naming = filters.filter(({ name, filterType }) => filterType === 'INCLUDE' && isLeftOutOfAutoCreate(name))
+  return !isSelected(naming, topic)
+}
 
 /** Why the name is not a valid link name, if it is not. In REST paths, "-" means all links. */
 export function linkNameProblem(name: string): string | undefined {

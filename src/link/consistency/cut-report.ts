@@ -5,7 +5,7 @@ import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { SET_OUTCOME_CODES } from '../../core/warning-codes.ts'
+import { warningCodes } from '../../core/warning-codes.ts'
 import { coded, distinct, type Warning } from '../../core/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
@@ -86,7 +86,7 @@ export function withFinalConsistency(parts: Parts, record: MirrorRecord, row: Al
     !consistency.isConsistent && !consistency.isUnfinished && warnings.some(({ code }) => code === 'CUT_UNFINISHED')
   const unknown =
     fellBackLater && groupOffsets?.map(each => ({ ...each, repeatedRecords: null, estimatedRepeats: null }))
-  const others = warnings.filter(({ code }) => !SET_OUTCOME_CODES.includes(code))
+  const others = warnings.filter(({ code }) => warningCodes[code].scope !== 'set')
   return {
     ...row,
     ...(unknown && { groupOffsets: unknown }),

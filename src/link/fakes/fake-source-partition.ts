@@ -22,6 +22,8 @@ export class FakeSourcePartition {
   epochEnd: EpochEnd | undefined
   /** The most batches that one fetch of a mirror returns. */
   batchesMax = Number.POSITIVE_INFINITY
+  /** The same for other reads. */
+  readBatchesMax = Number.POSITIVE_INFINITY
 
   append(...batches: Buffer[]): void {
     for (const batch of batches) {

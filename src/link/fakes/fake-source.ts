@@ -229,7 +229,8 @@ export class FakeSource implements SourceClusterFactory {
         this.#beforeRequest()
         const leader = this.topics.get(topic)?.partitions[partition]
         const served = replica === 2 ? leader?.follower : leader
-        if (!served || isolation !== 'read_committed') return served?.from(offset) ?? Buffer.alloc(0)
+        if (!served || isolation !== 'read_committed')
+          return served?.from(offset, served.readBatchesMax) ?? Buffer.alloc(0)
         const { records, abortedBatches } = served.committedFrom(offset)
         return committedBatches(records, abortedBatches)
       },

@@ -5,6 +5,7 @@ import { type TaskName, taskRows } from '../api/task-rows.ts'
 import { parseAclFilters } from '../config/acl-filters.ts'
 import { partitionSyncPeriodMs } from '../config/connection-settings.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
+import { takesRecoveryPoints } from '../config/recovery-configs.ts'
 import { copiedTopicConfigs } from '../config/topic-rules.ts'
 import type { LinkSets } from '../consistency/link-sets.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
@@ -149,6 +150,10 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       periodMs: () =>
         Math.min(
           link.configs.must('auto.create.mirror.topics.interval.ms'),
+          // The rounds of recovery points notice new topics, but a link without mirrors takes none.
+          takesRecoveryPoints(link.configs) && link.groupStates.points.members().length === 0
+            ? link.configs.must('consumer.offset.sync.ms')
+            : Number.POSITIVE_INFINITY,
           link.autoCreation.settlesInMs ?? Number.POSITIVE_INFINITY,
         ),
       retryMs: retryCreationMs,

@@ -1,6 +1,8 @@
 /** Mirrors that nobody creates by name: what appears by itself, what does not and why, and what comes back. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { LinkConfigs } from '../config/link-configs.ts'
+import { isProgressTopic } from '../config/recovery-configs.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
 const topicFilters = (...filters: readonly [name: string, patternType?: string, filterType?: string][]) => {
@@ -302,5 +304,22 @@ test('the check of a definition and the health name an existing topic that block
   match(JSON.stringify(fixture.engine.describeLink('west').health.reasons), /TASK_FAILING.*taken/)
   fixture.cluster.deleteTopic('taken')
   deepEqual(await conflicts('west'), [])
+  await fixture.engine.stop()
+})
+
+test("MSK Connect's offsets are mirrored as a progress topic, and a vendor's other topics if a filter names them", async () => {
+  const [offsets, canary] = ['__amazon_msk_connect_offsets_cdc_1', '__amazon_msk_canary']
+  const fixture = await linked([offsets, canary, '__amazon_msk_canary_state'], enabled(topicFilters(['*'], [canary])))
+  deepEqual(mirrors(fixture), [`${canary} ACTIVE`, `${offsets} ACTIVE`])
+  ok(isProgressTopic(new LinkConfigs(new Map([['recovery.point.objective.ms', '60000']])), offsets))
+  await fixture.engine.stop()
+})
+
+test('a standby without mirrors notices its first topic within one sync interval', async () => {
+  const fixture = await linked([], enabled(everything, { 'recovery.point.objective.ms': '60000' }))
+  fixture.source.addTopic('first', 1)
+  await fixture.clock.advance(30_000)
+  await fixture.settle()
+  deepEqual(mirrors(fixture), ['first ACTIVE'])
   await fixture.engine.stop()
 })

@@ -1,6 +1,7 @@
 /** The comparison of a mirror's records and groups with its source, in health, the dry runs and `verify`. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { SourceError } from '../../core/source-error.ts'
 import { textsOf } from '../../core/warnings.ts'
 import { buildBatch } from '../../protocol/batches/build-batch.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -218,5 +219,49 @@ test('a log that cannot be read keeps its last result, and is unknown to a dry r
   match(
     (await verify()).findings.map(({ code, message }) => `${code} ${message}`).join(),
     /NOT_COMPARED The records could not/,
+  )
+})
+
+test('a verification names the groups that read a mirror without being synced', async t => {
+  const groupFilters = [
+    { name: 'billing', patternType: 'LITERAL', filterType: 'INCLUDE' },
+    { name: 'debug', patternType: 'LITERAL', filterType: 'EXCLUDE' },
+  ]
+  const { fixture, verify } = await mirroring(t, { 'consumer.offset.group.filters': JSON.stringify({ groupFilters }) })
+  for (const group of ['billing', 'debug', 'forgotten']) commitAtSource(fixture, group, { 'orders/0': 3 })
+  const found = (await verify()).findings.filter(({ code }) => code === 'GROUPS_NOT_SELECTED')
+  match(
+    found.map(({ status, message }) => `${status} ${message}`).join('\n'),
+    /^WARNING .*: forgotten\..*\nINFO .*: debug\.$/,
+  )
+})
+
+test("a mirror of Connect's status topic is a warning", async t => {
+  const { fixture } = await mirroring(t)
+  for (const topic of ['connect-offsets', 'connect-status', 'order-status']) {
+    fixture.source.addTopic(topic, 1)
+    await fixture.engine.createMirror('west', mirrorRequest(topic))
+  }
+  await fixture.mirrorAll()
+  const [row] = await fixture.engine.alterMirrors('west', 'failover', {
+    selection: { pattern: '.*' },
+    validateOnly: true,
+  })
+  deepEqual(
+    row?.warnings?.flatMap(({ code, message }) => (code === 'CONNECT_STATUS' ? message.split(':')[0] : [])),
+    ['connect-status'],
+  )
+})
+
+test('a link update tries new credentials, also in its dry run', async t => {
+  const { fixture } = await mirroring(t)
+  const change = { name: 'bootstrap.servers', operation: 'SET', value: 'other:9092' } as const
+  const update = () => fixture.engine.alterLinkConfigs('west', [change], { validateOnly: true, checksConnection: true })
+  equal((await update()).isConnected, true)
+  fixture.source.failure = new SourceError('login', 'invalid credentials')
+  const { isConnected, warnings } = await update()
+  match(
+    `${isConnected} ${warnings[0]?.message}`,
+    /^false A connection with the new properties fails: .*invalid credentials/,
   )
 })

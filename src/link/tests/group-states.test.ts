@@ -2,9 +2,10 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { sleep } from '../../core/clock.ts'
 import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { textsOf } from '../../core/warnings.ts'
-import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
 import { clampedOffset } from '../tasks/groups/plan-group.ts'
 
@@ -275,4 +276,35 @@ test('below min.insync.replicas, an offset is clamped to what a failover keeps',
   const log = { logStartOffset: 0, highWatermark: 3, underMinIsr: { inSync: 2, required: 3, replicatedEnd: 8 } }
   const clamp = (offset: number) => clampedOffset({ topic: 'orders', partition: 0, offset, metadata: '' }, log).offset
   deepEqual([clamp(7), clamp(9)], [7, 8])
+})
+
+test("a drill's dry run waits for a slow source, and first clears the offsets that the source has deleted", async t => {
+  const fixture = new EngineFixture()
+  const slow = { delayMs: 0 }
+  const open = fixture.source.open.bind(fixture.source)
+  t.mock.method(fixture.source, 'open', (...settings: Parameters<typeof open>) => {
+    const source = open(...settings)
+    const describeTopics: typeof source.describeTopics = async (...query) => {
+      if (slow.delayMs > 0) await sleep(fixture.clock, slow.delayMs)
+      return await source.describeTopics(...query)
+    }
+    return { ...source, describeTopics }
+  })
+  await mirroring(undefined, fixture)
+  t.after(() => fixture.engine.stop())
+  commitAtSource(fixture, 'billing', { 'orders/0': 5 })
+  await round(fixture)
+  fixture.source.groups.delete('billing')
+  slow.delayMs = 1000
+  const codes = async (isDrill: boolean) => {
+    const rows = fixture.engine.alterMirrors('west', 'failover', {
+      selection: { names: ['orders'] },
+      validateOnly: true,
+      isDrill,
+    })
+    for (let second = 0; second < 12; second++) await fixture.settle().then(() => fixture.clock.advance(1000))
+    return (await rows)[0]?.warnings?.map(({ code }) => code)
+  }
+  ok((await codes(false))?.includes('LAG_OUTDATED'))
+  deepEqual([await codes(true), here(fixture, 'billing')], [[], {}])
 })

@@ -273,6 +273,8 @@ for (const [hasOthers, resumed] of [
     Object.assign(fixture.partition('audit'), { openSince: 0, transaction: { state: 'Ongoing' } })
     fixture.partition('audit', 0).append(batchAt(1007, 2, { producerId: 8n, transactional: true }))
     Object.assign(fixture.partition('audit', 0), { openSince: 1007, transaction: { state: 'Ongoing', producerId: 8n } })
+    for (let batch = 0; batch < 3; batch++) fixture.write('audit', 5, { producerId: 9n, transactional: true })
+    fixture.partition('audit').readBatchesMax = 1
     if (hasOthers) fixture.write('audit', 5)
     fixture.work(300)
     await fixture.pass(45)

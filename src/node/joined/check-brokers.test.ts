@@ -13,6 +13,7 @@ import { javaBroker } from '../../metadata/fakes/joined-images.ts'
 import { type BrokerImage, emptyImage, type MetadataImage } from '../../metadata/metadata-image.ts'
 import { PersistentMap } from '../../metadata/persistent-map.ts'
 import { respondToApiVersions, startRaw } from '../../network/fakes/raw-server.ts'
+import { NodeCredentials } from '../security/node-credentials.ts'
 import { checkBrokers } from './check-brokers.ts'
 import { joinedSettings } from './joined-settings.ts'
 
@@ -33,9 +34,9 @@ function check(image: MetadataImage) {
       'controller.quorum.bootstrap.servers': 'a:9093',
     }),
   )
-  return checkBrokers({ nodeId: 1001, kafka, authorizer: allowAll }, joinedSettings(kafka, []), image).then(
-    sortedFindings,
-  )
+  const joined = joinedSettings(kafka, [])
+  const credentials = new NodeCredentials({ kafka, joined, client: undefined })
+  return checkBrokers({ nodeId: 1001, kafka, credentials, authorizer: allowAll }, joined, image).then(sortedFindings)
 }
 
 test('a broker that answers is enough, and those that do not are named', async t => {

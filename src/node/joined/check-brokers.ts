@@ -21,7 +21,7 @@ import type { JoinedSettings } from './joined-settings.ts'
  * TlsMaterialError.
  */
 export async function checkBrokers(
-  settings: Pick<NodeSettings, 'nodeId' | 'kafka' | 'authorizer'>,
+  settings: Pick<NodeSettings, 'nodeId' | 'kafka' | 'authorizer' | 'credentials'>,
   joined: JoinedSettings,
   image: MetadataImage,
 ): Promise<Finding[]> {

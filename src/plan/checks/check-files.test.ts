@@ -131,3 +131,8 @@ test('client mode needs its APIs, and adapts to the destination', async t => {
     ['User:sa-1', 'false', '__lockstep_client_status'],
   )
 })
+
+test("in client mode, only the plan's own user is an administrator", async t => {
+  const draft = await draftWith(t, {}, {}, 'client')
+  strictEqual(nodeProperties(draft, NODE).get('super.users'), `User:${draft.place.user}`)
+})

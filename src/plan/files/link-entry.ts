@@ -3,6 +3,8 @@ import { ALL_ACLS } from '../../core/filter-edits.ts'
 import type { PlanDraft } from '../plan.ts'
 import type { Side } from './grant-script.ts'
 
+const TOPIC_FILTERS = 'auto.create.mirror.topics.filters'
+
 /** `half` names the cluster of the first direction that has this half of a bidirectional link. */
 export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>, half?: Side): object {
   const { request, source, applications, replicationFactor } = plan
@@ -13,6 +15,11 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
     ...[...request.selection].filter(([name]) => half !== 'source' || !name.startsWith('auto.create.')),
     ['consumer.offset.sync.ms', '5000'],
   ])
+  const filters = configs.get(TOPIC_FILTERS)
+  if (filters && source.connectStatus?.length) {
+    const excluded = source.connectStatus.map(name => ({ name, patternType: 'LITERAL', filterType: 'EXCLUDE' }))
+    configs.set(TOPIC_FILTERS, JSON.stringify({ topicFilters: [...JSON.parse(filters).topicFilters, ...excluded] }))
+  }
   if (half) configs.set('link.mode', 'BIDIRECTIONAL')
   if (plan.syncsAcls)
     configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)

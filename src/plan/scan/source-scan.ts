@@ -1,6 +1,7 @@
 /** Runs the link's preflight checks against the source, and takes an inventory of what the link would copy. */
 import { mapAll, mapBounded } from '../../core/bounded-work.ts'
 import { systemClock } from '../../core/clock.ts'
+import { isConnectStatus } from '../../core/connect-topics.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
@@ -37,6 +38,8 @@ export interface SourceScan extends ClusterScan {
   readonly selected: readonly TopicInventory[]
   /** Selected, but never mirrored automatically. */
   readonly leftOut: readonly string[]
+  /** The status topics of Kafka Connect that the selection matches. The plan's link excludes them. */
+  readonly connectStatus?: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
   /** Why the list of groups is incomplete. */
@@ -92,8 +95,11 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
     const topicFilters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
     const groupFilters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
     const matching = scan.topics.filter(({ name }) => !isNeverMirrored(name) && isSelected(topicFilters, name))
+    const names = matching.map(({ name }) => name)
+    const leftOut = names.filter(name => isLeftOutOfAutoCreate(name, topicFilters))
+    const connectStatus = names.filter(name => !leftOut.includes(name) && isConnectStatus(name, names))
     const topics = matching
-      .filter(({ name }) => !isLeftOutOfAutoCreate(name))
+      .filter(({ name }) => !leftOut.includes(name) && !connectStatus.includes(name))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
     progress(`Measuring ${topics.length} topics`)
     const [measured, listing] = await Promise.all([
@@ -120,7 +126,8 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       preflight: checks.results,
       line: survey.line,
       selected,
-      leftOut: matching.map(({ name }) => name).filter(isLeftOutOfAutoCreate),
+      leftOut,
+      connectStatus,
       groups,
       groupsProblem: listing.problem ? messageOf(listing.problem) : undefined,
       readingGroups,

@@ -176,7 +176,7 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
       LinkParams,
       AlterMirrorsResponse,
       {
-        querystring: Type.Object({ validate_only: Flag, include_partition_level_truncation_data: Flag }),
+        querystring: Type.Object({ validate_only: Flag, include_partition_level_truncation_data: Flag, drill: Flag }),
         body: AlterMirrorsBody,
       },
     ),
@@ -198,6 +198,7 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
       const rows = await context.engine.alterMirrors(link, action, {
         ...options,
         ...(exported && { exported }),
+        ...(action === 'failover' && validateOnly && request.query.drill === 'true' && { isDrill: true }),
         ...(request.body.await_export && { awaitExport: true }),
         selection,
         validateOnly,

@@ -2,7 +2,7 @@
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
-import { SET_OUTCOME_CODES } from '../../core/warning-codes.ts'
+import { warningRowOf } from '../../core/warning-codes.ts'
 import type { ConsistencySetData } from './consistency.ts'
 import type { AlterRow } from './mirrors.ts'
 
@@ -77,7 +77,7 @@ function exportsText(paths: readonly string[], shown: number): string {
 /** The row without what `setOutcomes` reports. */
 export function withoutSetWarnings(row: AlterRow): AlterRow {
   if (!row.consistency) return row
-  const isKept = (_: string, index: number): boolean => !SET_OUTCOME_CODES.includes(row.warning_codes?.[index] ?? '')
+  const isKept = (_: string, index: number): boolean => warningRowOf(row.warning_codes?.[index])?.scope !== 'set'
   return {
     ...row,
     warnings: row.warnings.filter(isKept),

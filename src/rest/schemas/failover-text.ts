@@ -3,7 +3,7 @@ import { byteText } from '../../core/byte-text.ts'
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
-import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
+import { USUAL_RANK, warningRowOf } from '../../core/warning-codes.ts'
 import { endsAtCut, withoutSetWarnings } from './consistency-text.ts'
 import type { AlterRow } from './mirrors.ts'
 
@@ -25,39 +25,8 @@ export interface Risk {
 const SHORT_SYNC_MS = 5000
 const NAMES_MAX = 2
 const NAME_LENGTH_MAX = 30
-/** These can mean that records or output are missing, or that producers cannot start. */
-const FIRST: readonly string[] = [
-  'REFUSED',
-  'UNFINISHED',
-  'WRITES_REFUSED',
-  'RECORDS_LOST',
-  'CUT_BLOCKED',
-  'GROUPS_NEED_RESET',
-  'GROUPS_NOT_REWOUND',
-  'STATE_NOT_REWOUND',
-  'TOPICS_LEFT_BEHIND',
-  'PARTITIONS_OMITTED',
-  'GROUP_SKIPS_RECORDS',
-  'RETENTION_DELETES',
-  'COPY_DAMAGED',
-  'LOCKOUT',
-  'SPLIT_TRANSACTIONS',
-] satisfies (WarningCode | 'REFUSED' | 'UNFINISHED')[]
-/** The text on repeated records says most of what these say. */
-const LAST: readonly string[] = ['GROUPS_REWOUND', 'GROUPS_NOT_SYNCED', 'ENDS_WITH_MARKER'] satisfies WarningCode[]
-/** These are about the whole request. The first row returns them, whichever topic that is. */
-const OF_REQUEST: readonly string[] = [
-  'TOPICS_LEFT_BEHIND',
-  'RECORDS_DIFFER',
-  'CLUSTERS_DIFFER',
-  'NOT_COMPARED',
-  'LOCKOUT',
-  'ACCESS_LOST',
-  'ACCESS_GAINED',
-  'ACCESS_UNKNOWN',
-  'CREDENTIALS_NOT_COPIED',
-  'QUOTAS_NOT_COPIED',
-] satisfies WarningCode[]
+/** These precede every warning. */
+const ERRORS: readonly string[] = ['REFUSED', 'UNFINISHED']
 
 export function failoverSummary(rows: readonly AlterRow[]): FailoverSummary {
   const accepted = rows.filter(row => !row.error_code)
@@ -188,7 +157,7 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
   })
   const causes = Map.groupBy(findings, ({ code }) => code)
   const rank = (code: string): number =>
-    FIRST.includes(code) ? FIRST.indexOf(code) : FIRST.length + LAST.indexOf(code) + 1
+    ERRORS.includes(code) ? ERRORS.indexOf(code) - ERRORS.length : (warningRowOf(code)?.rank ?? USUAL_RANK)
   return [...causes]
     .sort(([a], [b]) => rank(a) - rank(b))
     .flatMap(([code, same]) =>
@@ -198,14 +167,11 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
 
 function riskOf(code: string, findings: readonly Finding[], topicCount: number): Risk {
   const prefixOf = (some: readonly Finding[]): string => {
-    if (OF_REQUEST.includes(code)) return ''
+    if (warningRowOf(code)?.scope === 'request') return ''
     const topics = [...new Set(some.map(({ topic }) => topic))]
     return `${topics.length === topicCount && topicCount > NAMES_MAX ? 'All topics' : namesOf(topics)}: `
   }
-  const {
-    message = '',
-    meaning = Object.hasOwn(warningCodes, code) ? warningCodes[code as WarningCode] : 'The node reports a warning.',
-  } = findings[0] ?? {}
+  const { message = '', meaning = warningRowOf(code)?.meaning ?? 'The node reports a warning.' } = findings[0] ?? {}
   const others = new Set(findings.map(finding => finding.message)).size - 1
   return {
     brief: `${prefixOf(findings)}${meaning}`,

@@ -9,6 +9,8 @@ export const FindingData = Type.Object({
   subject: Type.String(),
   message: Type.String(),
   code: Type.Optional(Type.String()),
+  /** No application is known to be affected, so a drill only warns. */
+  uncertain: Type.Optional(Type.Boolean()),
   /** Shell commands that apply the remedy. */
   commands: Type.Optional(Type.Array(Type.String())),
 })

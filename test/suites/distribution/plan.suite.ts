@@ -318,11 +318,16 @@ const awaitCopy = (directory: string, topics: number) => async (command: string)
 }
 
 test('a lost source fails over in joined mode with 8 commands', { skip }, async () => {
+  for (const side of [there, here]) await side.createTopic('app.connect-status')
   const options = `--for disaster-recovery --topics 'app.*' --directory standby ${await nodeOption()}`
   const report = await run(planCommand(`${toDestination('admin.properties')} ${options}`))
   await assertFiles('standby')
   match(await readFile(join(folder, 'standby/values.yaml'), 'utf8'), /nodeIdPrefix: 100$/m)
   match(await readFile(join(folder, 'standby/links.yaml'), 'utf8'), /mirror\.progress\.topics: app\.connect-offsets/)
+  match(
+    await readFile(join(folder, 'standby/links.yaml'), 'utf8'),
+    /app\.connect-status, patternType: LITERAL, filterType: EXCLUDE/,
+  )
   const expected = await Promise.all(APP.map(topic => there.consume(topic)))
   match(report, /WARNING +The source has no ACL for the topics app\./)
   const access = accessChecks('joined', 'standby', 'app.orders')

@@ -71,7 +71,7 @@ test('a drill over no mirror fails', async () => {
   deepEqual(unpassed(await drill(east, '--link west', 3)), ['mirrors FAILED'])
 })
 
-test('a healthy standby passes, changes no mirror, and leaves a dated report in both formats', async () => {
+test('a healthy standby passes, changes no mirror, and leaves a dated report in both formats [drill: standalone]', async () => {
   await lockstep('link update west --topics shop.*')
   await eventually(async () => equal((await drill(east, '--link west')).result, 'PASSED'))
   const history = await lockstep('mirror history shop.orders --link west')

@@ -38,11 +38,11 @@ export function skipWithoutHistory(): string | false {
 /** The root of the release's source tree. */
 export function previousRelease(release: Release = '0.1.0'): Promise<string> {
   const commit = RELEASES[release]
-  return cached(`releases/${commit.slice(0, 7)}`, async folder => {
+  // A plan checks its values against the chart, and `apply` checks a file against its schema.
+  const more = isBefore(release, '0.5.0') ? [] : ['deploy']
+  return cached([`releases/${commit.slice(0, 7)}`, ...more].join('-'), async folder => {
     const archive = join(folder, 'release.tar')
-    // From 0.5.0, a plan checks its values against the chart.
-    const paths = isBefore(release, '0.5.0') ? PATHS : [...PATHS, 'deploy/helm']
-    await run('git', ['archive', '--output', archive, commit, ...paths], { cwd: repositoryRoot })
+    await run('git', ['archive', '--output', archive, commit, ...PATHS, ...more], { cwd: repositoryRoot })
     await run('tar', ['-xf', archive], { cwd: folder })
     await rm(archive)
     await run('npm', ['ci', '--omit=dev', '--ignore-scripts'], { cwd: folder })

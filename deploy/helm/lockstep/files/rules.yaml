@@ -1,3 +1,4 @@
+# Copied from deploy/prometheus/lockstep-rules.yaml by npm run generate:chart.
 # Lockstep alerts, for rule_files in prometheus.yml. docs/generated/alerts.md is written from them.
 # They rely on the job and the label "cluster" of scrape.yaml.
 groups:

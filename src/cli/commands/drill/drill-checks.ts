@@ -1,10 +1,13 @@
 /** Judges the node's responses for a drill: which of them mean that a failover would not work. Pure. */
+
+import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/connect-topics.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { optionalSubjects } from '../../../core/findings.ts'
 import type { HealthCode } from '../../../core/health-reasons.ts'
+import { healthReasons } from '../../../core/health-reasons.ts'
 import type { GroupSyncState } from '../../../core/link-states.ts'
 import { listed } from '../../../core/listed.ts'
-import type { WarningCode } from '../../../core/warning-codes.ts'
+import { warningCodes, warningRowOf } from '../../../core/warning-codes.ts'
 import type { NodeData } from '../../../rest/schemas/clusters.ts'
 import type { ConsistencySetData } from '../../../rest/schemas/consistency.ts'
 import { cutText, endsAtCut } from '../../../rest/schemas/consistency-text.ts'
@@ -16,58 +19,7 @@ import type { VerificationData } from '../../../rest/schemas/verification.ts'
 import { byteText, counted } from '../../words.ts'
 import { type DrillCost, type DrillFinding, type FindingStatus, found, type Outcome } from './drill-report.ts'
 
-/** The reasons that weigh more in a drill than their health level says. */
-const OF_REASONS: Readonly<Record<string, FindingStatus>> = {
-  LINK_STATE_BLOCKED: 'FAILED',
-  FENCE_NOT_REMOVABLE: 'FAILED',
-  NOT_CAUGHT_UP: 'FAILED',
-  TASK_FAILING: 'FAILED',
-  LINK_ERROR: 'UNKNOWN',
-  COMPARISON_FAILING: 'UNKNOWN',
-} satisfies Partial<Record<HealthCode, FindingStatus>>
-
 const OF_HEALTH: Readonly<Record<string, FindingStatus>> = { UNHEALTHY: 'FAILED', DEGRADED: 'WARNING' }
-
-/** Every other code is a warning. INFO is what a failover of healthy mirrors reports too. */
-const OF_WARNINGS: Readonly<Record<string, FindingStatus>> = {
-  WRITES_REFUSED: 'FAILED',
-  RECORDS_LOST: 'FAILED',
-  RECORDS_DIFFER: 'FAILED',
-  COPY_DAMAGED: 'FAILED',
-  PARTITIONS_OMITTED: 'FAILED',
-  GROUP_SKIPS_RECORDS: 'FAILED',
-  GROUPS_NEED_RESET: 'FAILED',
-  GROUPS_NOT_REWOUND: 'FAILED',
-  LOCKOUT: 'FAILED',
-  ACCESS_LOST: 'FAILED',
-  ACCESS_REVOKED: 'FAILED',
-  NOT_COMPARED: 'UNKNOWN',
-  ACCESS_UNKNOWN: 'UNKNOWN',
-  END_UNKNOWN: 'UNKNOWN',
-  LAG_OUTDATED: 'UNKNOWN',
-  GROUPS_REWOUND: 'INFO',
-  ENDS_WITH_MARKER: 'INFO',
-  CONTROL_BATCHES: 'INFO',
-  RETRY_WINDOW: 'INFO',
-} satisfies Partial<Record<WarningCode, FindingStatus>>
-
-/** A dry run returns only the first of these. Other checks have all of them. */
-const OF_OTHER_CHECKS: readonly string[] = [
-  'TOPICS_LEFT_BEHIND',
-  'RECORDS_DIFFER',
-  'CLUSTERS_DIFFER',
-  'NOT_COMPARED',
-  'LOCKOUT',
-  'ACCESS_LOST',
-  'ACCESS_GAINED',
-  'ACCESS_REVOKED',
-  'ACCESS_UNKNOWN',
-  'CREDENTIALS_NOT_COPIED',
-  'QUOTAS_NOT_COPIED',
-  'GROUP_CONFIGS_DIFFER',
-  'GROUP_CONFIGS_UNKNOWN',
-  'CUT_NOT_USED',
-] satisfies WarningCode[]
 
 /** In every other state, the group would not resume at its position. */
 const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
@@ -76,7 +28,6 @@ const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
   CLAMPED: 'INFO',
   SYNCED_BY_PEER: 'INFO',
   WAITING: 'WARNING',
-  IN_USE: 'WARNING',
   INCOMPLETE: 'WARNING',
 } satisfies Partial<Record<GroupSyncState, FindingStatus>>
 
@@ -96,7 +47,9 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
   // Without an objective, only the lag shows that the standby is too far behind.
   const hasObjective = typeof link.recovery_point?.objective_ms === 'number'
   const statusOf = (code: string, health: string): FindingStatus =>
-    code === 'LAGGING' && !hasObjective ? 'FAILED' : (OF_REASONS[code] ?? OF_HEALTH[health] ?? 'UNKNOWN')
+    code === 'LAGGING' && !hasObjective
+      ? 'FAILED'
+      : (healthReasons[code as HealthCode]?.drill ?? OF_HEALTH[health] ?? 'UNKNOWN')
   const ofMirrors = mirrors.flatMap(
     ({ mirror_topic_name: topic, mirror_status: state, health, health_reasons = [] }) => [
       ...(state === 'ACTIVE' ? [] : [found('FAILED', `The mirror is ${state}.`, { topics: [topic] })]),
@@ -107,11 +60,20 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
     ],
   )
   const ofLink = (link.health_reasons ?? [])
-    .filter(({ code }) => code !== 'RECOVERY_POINT_TOO_OLD' && !ofMirrors.some(each => each.code === code))
+    .filter(
+      ({ code }) =>
+        code !== 'RECOVERY_POINT_TOO_OLD' &&
+        code !== 'CREDENTIALS_REFUSED' &&
+        !ofMirrors.some(each => each.code === code),
+    )
     .map(({ code, health, message }) => found(statusOf(code, health), message, { code }))
   const ofNodes = nodes
     .filter(({ health }) => health !== 'HEALTHY')
-    .map(({ node_id: id, health }) => found('WARNING', `Node ${id} is ${health}. Run: lockstep node list`))
+    .map(({ node_id: id, health, health_message: message, credentials_error: refusal }) =>
+      refusal
+        ? found('FAILED', `Node ${id}: ${refusal}`, { code: 'CREDENTIALS_REFUSED' })
+        : found('WARNING', `Node ${id} is ${health}${message ? `: ${message}` : '. Run: lockstep node list'}`),
+    )
   const healthy = mirrors.filter(({ health }) => health === 'HEALTHY').length
   return {
     summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${counted(nodes.length, 'node')}`,
@@ -120,18 +82,29 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
 }
 
 /** `missing` are the source topics that the link selects, and `unselected` the other topics without a mirror. */
-export function judgeTopics(missing: readonly SourceTopicData[], unselected: readonly SourceTopicData[]): Outcome {
+export function judgeTopics(
+  missing: readonly SourceTopicData[],
+  unselected: readonly SourceTopicData[],
+  mirrored: readonly string[] = [],
+): Outcome {
+  const ofConnect = unselected
+    .filter(({ source_topic_name: name, reason }) => reason !== 'TOPIC_EXISTS' && isConnectStatus(name, mirrored))
+    .map(({ source_topic_name: name }) =>
+      found('WARNING', CREATE_STATUS_TOPIC, { code: 'CONNECT_STATUS', topics: [name] }),
+    )
   const names = unselected.map(({ source_topic_name: name }) => name)
   return {
     summary:
       missing.length === 0
         ? 'Every selected source topic has a mirror'
         : `${counted(missing.length, 'selected source topic')} without a mirror`,
-    findings: missing.map(({ source_topic_name: topic, reason, message, mirroring_ended: hasEnded }) =>
-      hasEnded
-        ? found('FAILED', ENDED, { code: 'MIRRORING_ENDED', topics: [topic] })
-        : found(reason === 'PENDING' ? 'WARNING' : 'FAILED', message ?? '', { code: reason, topics: [topic] }),
-    ),
+    findings: missing
+      .map(({ source_topic_name: topic, reason, message, mirroring_ended: hasEnded }) =>
+        hasEnded
+          ? found('FAILED', ENDED, { code: 'MIRRORING_ENDED', topics: [topic] })
+          : found('FAILED', message ?? '', { code: reason, topics: [topic] }),
+      )
+      .concat(ofConnect),
     notTested: names.length > 0 ? [`The link does not select these source topics: ${listed(names)}.`] : [],
   }
 }
@@ -161,14 +134,20 @@ export function judgeSets(sets: readonly ConsistencySetData[], rows: readonly Al
   return { summary: listed(sets.map(set => `${set.name} (${cutText(set)})`)), findings }
 }
 
-export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[]): Outcome {
+export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[], mode?: string | null): Outcome {
   const returned = new Set(rows.map(row => row.mirror_topic_name))
   const omitted = topics.filter(topic => !returned.has(topic))
   return {
     summary: `Would fail over ${rows.filter(row => !row.error_code).length} of ${counted(topics.length, 'topic')}`,
     findings: [
       ...omitted.map(topic => found('UNKNOWN', 'The dry run has no result for this topic.', { topics: [topic] })),
-      ...rows.flatMap(rowFindings),
+      // Only a consistency set keeps the state of Kafka Streams in sync, and client mode has none.
+      ...rows
+        .flatMap(rowFindings)
+        .map(
+          (each): DrillFinding =>
+            mode === 'CLIENT' && each.code === 'STATE_NOT_REWOUND' ? { ...each, status: 'INFO' } : each,
+        ),
     ],
   }
 }
@@ -186,16 +165,25 @@ export function rowFindings(row: AlterRow): DrillFinding[] {
     ...(row.warnings ?? []).flatMap((message, index) => {
       const code = row.warning_codes?.[index]
       if (code === undefined) return one('UNKNOWN', message)
-      return OF_OTHER_CHECKS.includes(code) ? [] : one(OF_WARNINGS[code] ?? 'WARNING', message, code)
+      const { scope = 'topic', drill = 'WARNING' } = warningRowOf(code) ?? {}
+      return scope === 'topic' ? one(drill, message, code) : []
     }),
     ...(row.group_offsets ?? []).flatMap(({ group_id: group, state, reason }) => {
       const status = OF_GROUP_STATES[state] ?? 'FAILED'
       return status === 'INFO' ? [] : one(status, `Group "${group}" is ${state}${reason ? `: ${reason}` : ''}`, state)
     }),
     ...(atRisk
-      ? [one('WARNING', `Retention would soon delete ${byteText(atRisk)} of old data.`, 'RETENTION_DELETES')]
+      ? [
+          one(
+            warningCodes.RETENTION_DELETES.drill,
+            `Retention would soon delete ${byteText(atRisk)} of old data.`,
+            'RETENTION_DELETES',
+          ),
+        ]
       : []),
-    ...(row.split_transactions ? [one('WARNING', 'Transactions may be split.', 'SPLIT_TRANSACTIONS')] : []),
+    ...(row.split_transactions
+      ? [one(warningCodes.SPLIT_TRANSACTIONS.drill, 'Transactions may be split.', 'SPLIT_TRANSACTIONS')]
+      : []),
   ]
 }
 
@@ -245,23 +233,27 @@ export function judgeRecords(verification: VerificationData, sample: number): Ou
 
 export function judgeComparison(link: LinkData, { findings }: VerificationData): Outcome {
   const syncsGroups = !isOff(link, 'ConsumerOffsetSync')
-  const statusOf = (status: string, code: string, subject: string): FindingStatus => {
+  const statusOf = ({ status, subject, code, uncertain }: NonNullable<typeof findings>[number]): FindingStatus => {
     if (status === 'FAILED') return status
     if (status === 'INFO') return code === 'ACCESS_UNKNOWN' && !isOptional(subject) ? 'NOT_TESTED' : status
     // No producer or consumer needs an ACL on the cluster.
-    return code === 'ACCESS_LOST' && subject === 'cluster' ? 'WARNING' : (OF_WARNINGS[code] ?? 'WARNING')
+    return uncertain || (code === 'ACCESS_LOST' && subject === 'cluster')
+      ? 'WARNING'
+      : (warningRowOf(code)?.drill ?? 'WARNING')
   }
   return {
     summary: `Log start offsets, ${syncsGroups ? 'groups, ' : ''}ACLs, users and quotas`,
     findings: [
-      ...(findings?.map(({ status, subject, message, commands, code = 'CLUSTERS_DIFFER' }) => ({
-        ...found(statusOf(status, code, subject), `${subject}: ${message}`, { code }),
-        ...(commands && { commands }),
+      ...(findings?.map(each => ({
+        ...found(statusOf(each), `${each.subject}: ${each.message}`, { code: each.code ?? 'CLUSTERS_DIFFER' }),
+        ...(each.commands && { commands: each.commands }),
       })) ?? [found('UNKNOWN', 'The link coordinator does not compare the clusters. Upgrade it.')]),
       ...(syncsGroups ? [] : [found('WARNING', 'The link syncs no groups, so consumers would lose their positions.')]),
     ],
     notTested: [
-      ...(findings ?? []).flatMap(({ subject, message }) => (isOptional(subject) ? message : [])),
+      ...(findings ?? []).flatMap(({ status, subject, message }) =>
+        status === 'INFO' && isOptional(subject) ? message : [],
+      ),
       ...(isOff(link, 'SchemaSync') ? ['The link syncs no schemas, so no schema registry was checked.'] : []),
     ],
   }

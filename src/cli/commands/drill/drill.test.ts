@@ -18,6 +18,7 @@ const HEALTHY = {
   row: { mirror_topic_name: 'orders', error_code: null, partitions: [{ last_known_lag: 7, waiting_for: null }] },
   verification: { outcome: 'EQUAL', done_offsets: 10, compared_bytes: 100, findings: [] },
   partition: PARTITION,
+  node: { node_id: 1, health: 'HEALTHY', mode: 'JOINED' },
 }
 type Changes = Partial<Record<keyof typeof HEALTHY, object>>
 
@@ -25,7 +26,11 @@ async function drillWith(changes: Changes, methods: object = {}, accepted: strin
   const of = (part: keyof typeof HEALTHY): object => ({ ...HEALTHY[part], ...changes[part] })
   const topics = [{ mirror_topic_name: 'orders', error_message: null, partitions: [of('partition')] }]
   const admin = {
-    rest: { clusterId: async () => 'b', get: async () => ({ data: [], conditions: [] }) },
+    rest: {
+      clusterId: async () => 'b',
+      get: async (path: string) => ({ data: path === '/nodes' ? [of('node')] : [], conditions: [] }),
+      post: async (): Promise<object> => ({ data: await admin.alterMirrors('west', 'failover', []) }),
+    },
     describeLink: async () => of('link'),
     listMirrors: async () => [of('mirror')],
     listSourceTopics: async () => [of('sourceTopic')],
@@ -84,6 +89,19 @@ test('each fault and each unknown value is the result of its check', async () =>
     [{ row: { mirror_topic_name: 'other' } }, 'failover UNKNOWN'],
     [{ row: { partitions: [{ last_known_lag: 0, waiting_for: 'a broker' }] } }, 'failover FAILED'],
     [{ row: { partitions: [{ last_known_lag: null, waiting_for: null }] } }, 'failover UNKNOWN'],
+    [{ node: { health: 'UNHEALTHY' } }, 'mirrors WARNING'],
+    [{ node: { health: 'UNHEALTHY', credentials_error: 'expired' } }, 'mirrors FAILED'],
+    [{ link: reason('BOOTSTRAP_UNREACHABLE', 'DEGRADED') }, 'mirrors WARNING'],
+    [{ sourceTopic: { mirrored: false, reason: 'PENDING' } }, 'topics FAILED'],
+    [{ row: { split_transactions: { producers: [], partitions: [] }, retention_bytes_at_risk: 9 } }, ''],
+    [{ row: warning('STATE_NOT_REWOUND') }, 'failover WARNING'],
+    [{ row: warning('STATE_NOT_REWOUND'), node: { mode: 'CLIENT' } }, ''],
+    [{ verification: finding('WARNING', 'CREDENTIALS_NOT_COPIED') }, 'comparison FAILED'],
+    [
+      { verification: { findings: [{ status: 'WARNING', code: 'CREDENTIALS_NOT_COPIED', uncertain: true }] } },
+      'comparison WARNING',
+    ],
+    [{ verification: finding('INFO', 'ACCESS_UNKNOWN', 'transactional ids') }, ''],
     [{ row: warning('WRITES_REFUSED') }, 'failover FAILED'],
     [{ row: warning('OF_A_LATER_RELEASE') }, 'failover WARNING'],
     [{ row: { warnings: ['without a code'] } }, 'failover UNKNOWN'],
@@ -176,4 +194,17 @@ test('names and messages stay text in Markdown', async () => {
   doesNotMatch(markdown, /^# PASSED|\r|(?<!\\)</m)
   for (const line of markdown.split('\n').filter(each => each.startsWith('| Dry run')))
     equal(line.split(/(?<!\\)\|/).length, 5)
+})
+
+test("Connect's status topic must exist at the standby, although it is not mirrored", async () => {
+  const withStatus = (reason: string) => async () => [
+    { source_topic_name: 'connect-offsets', mirrored: true },
+    { source_topic_name: 'connect-status', reason },
+    { source_topic_name: 'connection-status', reason: 'EXCLUDED' },
+  ]
+  const { checks } = await drillWith({}, { listSourceTopics: withStatus('EXCLUDED') })
+  deepEqual(
+    checks[1]?.findings.map(({ code, topics }) => [code, topics]),
+    [['CONNECT_STATUS', ['connect-status']]],
+  )
 })

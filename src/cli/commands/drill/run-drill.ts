@@ -1,12 +1,14 @@
 /** Runs the parts of a drill. It changes no mirror of the link, and a request that fails becomes a finding. */
+
+import { setTimeout as delay } from 'node:timers/promises'
 import type { AdminClient } from '../../../admin/admin-client.ts'
-import { linkPath } from '../../../admin/resource-paths.ts'
+import { linkPath, mirrorsPath } from '../../../admin/resource-paths.ts'
 import { mapBounded } from '../../../core/bounded-work.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
-import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
+import type { AlterMirrorsResponse, AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { MirrorExplanation, SourceTopicData } from '../../../rest/schemas/source-topics.ts'
 import type { VerificationData } from '../../../rest/schemas/verification.ts'
 import { Canary } from './canary.ts'
@@ -52,6 +54,9 @@ const NO_FACTS: Facts = {
   canary: null,
 }
 
+const ATTEMPTS_MAX = 3
+const RETRY_MS = 2000
+
 const NEVER_TESTED = [
   "The drill did not test the clients' addresses, credentials and restart, or whether the destination can take their load.",
   'The source was not cut off, and no application has read from or written to the destination.',
@@ -91,9 +96,19 @@ export async function runDrill(request: DrillRequest): Promise<{ report: DrillRe
 
 async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes: Outcomes }> {
   const { admin, link: name, progress } = request
+  const before = await admin.describeLink(name, { includeTasks: true })
+  progress('Running the dry run of a failover')
+  const previewed = dryRunOf(request, before)
+  // The source topics are listed before the mirrors, so that a topic which gets its mirror meanwhile escapes no check.
+  const [{ data: nodes }, ofTopics] = await Promise.all([
+    admin.rest.get<NodeDataList>('/nodes', { query: { check_credentials: true } }),
+    checkTopics(request).catch(error => unknown("The source's topics were not listed", messageOf(error))),
+    previewed.catch(() => {}),
+  ])
   const link = await admin.describeLink(name, { includeTasks: true })
+  // The dry run's syncs renew the recovery point, which must not hide how old it usually is.
+  if (typeof before.recovery_point?.age_ms === 'number') link.recovery_point = before.recovery_point
   const mirrors = (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED')
-  const { data: nodes } = await admin.rest.get<NodeDataList>('/nodes')
   const topics = mirrors.map(({ mirror_topic_name: topic }) => topic)
   const facts = {
     ...NO_FACTS,
@@ -110,18 +125,14 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
     const { outcomes } = await rehearse({ ...request, canary: undefined }, link, mirrors)
     return { facts, outcomes: { mirrors: ofMirrors, ...outcomes } }
   }
-  progress('Running the dry run of a failover')
   const selected = new Set(topics)
-  const [ofTopics, dryRun] = await Promise.all([
-    checkTopics(request).catch(error => unknown("The source's topics were not listed", messageOf(error))),
-    admin.alterMirrors(name, 'failover', { pattern: '.*' }, { validateOnly: true }).then(
-      all => {
-        const rows = all.filter(row => selected.has(row.mirror_topic_name))
-        return { outcome: judgeDryRun(topics, rows), cost: costOf(link, topics, rows), rows }
-      },
-      error => ({ outcome: unknown('The request has failed', messageOf(error)), cost: null, rows: [] }),
-    ),
-  ])
+  const dryRun = await previewed.then(
+    all => {
+      const rows = all.filter(row => selected.has(row.mirror_topic_name))
+      return { outcome: judgeDryRun(topics, rows, facts.mode), cost: costOf(link, topics, rows), rows }
+    },
+    error => ({ outcome: unknown('The request has failed', messageOf(error)), cost: null, rows: [] }),
+  )
   const outcomes = {
     mirrors: judgeMirrors(link, mirrors, nodes),
     topics: ofTopics,
@@ -135,6 +146,21 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
   }
   const { times, outcomes: ofCanary } = await rehearse(request, link, mirrors)
   return { facts: { ...facts, cost: dryRun.cost, canary: times }, outcomes: { ...outcomes, ...ofCanary } }
+}
+
+/** A lag is unknown for a moment whenever a partition moves to another node, which is no fault. */
+async function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
+  const request = { query: { validate_only: true, drill: true }, body: { mirror_topic_name_pattern: '.*' } }
+  for (let attempt = 1; ; attempt++) {
+    const { data } = await admin.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link)}:failover`, request)
+    const isMoving = data.some(
+      row =>
+        row.health_reasons?.some(({ code }) => code === 'LAG_UNKNOWN') ||
+        (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null)),
+    )
+    if (!isMoving || error !== 'NO_ERROR' || attempt === ATTEMPTS_MAX) return data
+    await delay(RETRY_MS, undefined, { signal })
+  }
 }
 
 /** Runs the canary, if there is one, and the clean-up. Never rejects. */
@@ -153,7 +179,8 @@ async function rehearse(request: DrillRequest, link: LinkData, mirrors: readonly
 }
 
 async function checkTopics({ admin, link }: DrillRequest): Promise<Outcome> {
-  const unmirrored = (await admin.listSourceTopics(link)).filter(
+  const all = await admin.listSourceTopics(link)
+  const unmirrored = all.filter(
     ({ mirrored, reason, mirroring_ended: hasEnded }) =>
       hasEnded || !(mirrored || NEED_NO_MIRROR.includes(reason ?? '')),
   )
@@ -170,7 +197,11 @@ async function checkTopics({ admin, link }: DrillRequest): Promise<Outcome> {
   }
   const selection = await mapBounded(unmirrored, 8, isSelected)
   const where = (wanted: boolean): SourceTopicData[] => unmirrored.filter((_, index) => selection[index] === wanted)
-  return judgeTopics(where(true), where(false))
+  return judgeTopics(
+    where(true),
+    where(false),
+    all.flatMap(topic => (topic.mirrored ? topic.source_topic_name : [])),
+  )
 }
 
 const notCompared = (cause: string): Outcomes => ({

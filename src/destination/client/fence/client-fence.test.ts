@@ -16,6 +16,7 @@ import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
 import { IncrementalAlterConfigsApi } from '../../../protocol/messages/44-incremental-alter-configs.ts'
 import type { ClientDestination } from '../client-destination.ts'
 import { ClientBench, createMirror, release } from '../fakes/client-bench.ts'
+import type { ClientFence } from './client-fence.ts'
 import { denyWrite } from './fence-rules.ts'
 
 const allow = (user: string, name: string, more: Partial<AclBinding> = {}): AclBinding => ({
@@ -351,4 +352,20 @@ test('a topic is fenced again only when a lost DeleteAcls request of its release
   await clock.advance(1)
   await fenced
   equal(bench.allows('app', 'WRITE', 'orders'), false)
+})
+
+test("the fence spares the nodes' next user, and never advises deleting its own DENY", async t => {
+  const bench = await ClientBench.start(t)
+  await bench.node.controller.acls.createAcls([allow('next', 'orders'), allow('wide', '*'), allow('link', '*')])
+  const destination = await bench.open()
+  const topicId = await createMirror(destination, 'orders')
+  await bench.node.controller.acls.createAcls([allow('next', '__lockstep', prefixed)])
+  await destination.poll()
+  await destination.fence?.restore(topicId)
+  deepEqual(
+    ['next', 'wide'].map(user => bench.allows(user, 'WRITE', 'orders')),
+    [true, false],
+  )
+  const restarted = await bench.open({ principal: 'User:wide' })
+  match((restarted.fence as ClientFence).acls.denialOf('orders') ?? '', /Restart the other nodes with the same user/)
 })

@@ -12,6 +12,7 @@ import { EndTxnApi } from '../../../protocol/messages/26-end-txn.ts'
 import { TxnOffsetCommitApi } from '../../../protocol/messages/28-txn-offset-commit.ts'
 import { type BenchNode, MembersBench } from './fakes/members-bench.ts'
 import { clientStateTopicName } from './names.ts'
+import { lostNodes, recordDeparture } from './roster.ts'
 
 const topicId: Uuid = uuidFromBytes(Buffer.alloc(16, 7))
 const partitions = Array.from({ length: 12 }, (_, partition) => partition)
@@ -401,4 +402,20 @@ test('a node whose clock is two hours ahead does not start, and names its clock'
     name: 'Refused',
     message: /the node's clock .* is ahead of the broker's by 3600 s more than message.timestamp.after.max.ms/,
   })
+})
+
+test('a lost node stays listed until it is replaced or unregistered, and a stopped one does not', async t => {
+  const bench = await MembersBench.start(t)
+  const { store, membership } = await bench.join(1)
+  const lose = async (nodeId: number) => {
+    ;(await bench.join(nodeId)).process.freeze()
+    await bench.until(() => membership.hasLease() && lostNodes(store).some(node => node.nodeId === nodeId))
+  }
+  await bench.settled((await bench.join(2)).close())
+  await lose(3)
+  await lose(4)
+  const [lost, ...others] = lostNodes(store)
+  deepEqual([lost?.nodeId, others], [4, []])
+  if (lost) await bench.settled(recordDeparture(store, lost))
+  deepEqual(lostNodes(store), [])
 })

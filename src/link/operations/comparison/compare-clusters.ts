@@ -4,6 +4,7 @@
  */
 
 import { mapAll } from '../../../core/bounded-work.ts'
+import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/connect-topics.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { finding, worstFirst } from '../../../core/findings.ts'
 import { healthReasons } from '../../../core/health-reasons.ts'
@@ -14,6 +15,9 @@ import { coded, type Warning } from '../../../core/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { decidingFilters, parseNameFilters } from '../../config/name-filters.ts'
+import type { SourceCluster } from '../../ports/index.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
@@ -26,6 +30,8 @@ export interface Compared {
   readonly linkId: Uuid
   readonly mirrors: readonly MirrorRecord[]
   readonly signal: AbortSignal
+  /** Also checks what only matters while the destination remains a standby. */
+  readonly isStandby?: boolean
 }
 
 const WARNINGS_MAX = 10
@@ -56,8 +62,18 @@ export async function recordFindings(
   const [cause] = unread.values()
   return [
     ...found.flat(),
+    ...connectStatusFindings(mirrors),
     ...(cause === undefined ? [] : [notCompared(listed([...unread.keys()]), 'The records', cause)]),
   ]
+}
+
+/** Connect ignores a status of an earlier generation of its group, and the generations begin again on another cluster. */
+function connectStatusFindings(mirrors: readonly MirrorRecord[]): Finding[] {
+  const names = mirrors.map(({ sourceTopic }) => sourceTopic)
+  const message = `With this copy, a failed task of Kafka Connect can show as RUNNING on an old worker. Exclude the topic from the link, and delete the mirror. ${CREATE_STATUS_TOPIC}`
+  return mirrors
+    .filter(({ sourceTopic }) => isConnectStatus(sourceTopic, names))
+    .map(({ mirrorTopic }) => ({ ...finding('WARNING', mirrorTopic, message), code: 'CONNECT_STATUS' }))
 }
 
 /** Compares the offsets and configs of those of `groups` that the link syncs. Rejects if a cluster cannot be read. */
@@ -90,8 +106,45 @@ async function readAndCompareGroups(context: ComparisonContext, compared: Compar
     clock: context.clock,
   })
   const unknown = read.problem ? [notCompared('source', 'Some groups', read.problem)] : []
-  return [...(await groupFindings(context, compared, read)), ...unknown]
+  return [
+    ...(await groupFindings(context, compared, read)),
+    ...unknown,
+    ...(compared.isStandby ? unselectedGroups(configs, read) : []),
+  ]
 }
+
+/** An EXCLUDE filter shows that the operator has decided about the group. */
+function unselectedGroups(configs: LinkConfigs, { groups }: ReadingGroups): Finding[] {
+  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const ids = groups.flatMap(({ groupId, isSynced }) => (isSynced ? [] : groupId)).sort()
+  const statusOf = (id: string): Finding['status'] =>
+    Object.values(decidingFilters(filters, id)).some(Boolean) ? 'INFO' : 'WARNING'
+  const remedy = ' Name them in --groups or --exclude-groups of lockstep link update.'
+  return [...Map.groupBy(ids, statusOf)].map(([status, some]) => ({
+    ...finding(
+      status,
+      'groups',
+      `These groups read mirrored topics, but would have no offsets after a failover: ${listed(some)}.${status === 'INFO' ? '' : remedy}`,
+    ),
+    code: 'GROUPS_NOT_SELECTED',
+  }))
+}
+
+/** The link's open connections keep working after its credentials have become invalid. */
+const connectionFindings = (source: SourceCluster, signal: AbortSignal): Promise<Finding[]> =>
+  source.describeCluster(signal).then(
+    () => [],
+    error => [
+      {
+        ...finding(
+          'WARNING',
+          'source',
+          `A new connection fails: ${messageOf(error)}. Check the link's address and credentials.`,
+        ),
+        code: 'SOURCE_CONNECTION',
+      },
+    ],
+  )
 
 /** What differs or is unknown, the worst first. It omits mirrors that have stopped, and never rejects. */
 export async function compareClusters(
@@ -100,7 +153,12 @@ export async function compareClusters(
     linkId,
     topics,
     timeoutMs,
-  }: { readonly linkId: Uuid; readonly topics: readonly string[]; readonly timeoutMs: number },
+    isStandby = false,
+  }: Pick<Compared, 'isStandby'> & {
+    readonly linkId: Uuid
+    readonly topics: readonly string[]
+    readonly timeoutMs: number
+  },
 ): Promise<Finding[]> {
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(isComparable)
   if (mirrors.length === 0) return []
@@ -108,22 +166,32 @@ export async function compareClusters(
   if (!source || health?.state !== 'ACTIVE')
     return [notCompared('source', 'The clusters', health?.message ?? 'the link is not active')]
   const found = await withDeadline(context.clock, timeoutMs, signal => {
-    const compared = { linkId, mirrors, signal }
+    const compared = { linkId, mirrors, signal, isStandby }
     return source.whileResponding(() =>
       Promise.all([
         recordFindings(context, compared),
+        isStandby ? connectionFindings(source, signal) : [],
         readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
-        accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(({ revoked, acls, users }) => [
-          ...revoked,
-          ...acls,
-          ...users,
-        ]),
+        accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(
+          ({ revoked, revokedUsers, acls, users }) => [
+            ...(isStandby ? revokedUsers : []),
+            ...revoked,
+            ...acls,
+            ...users,
+          ],
+        ),
       ]),
     )
   }).catch(error => [[notCompared('source', 'The clusters', error)]])
   return found
     .flat()
-    .filter(({ status, code }) => status !== 'INFO' || code === 'ACCESS_UNKNOWN' || code === 'QUOTAS_NOT_COPIED')
+    .filter(
+      ({ status, code }) =>
+        status !== 'INFO' ||
+        code === 'ACCESS_UNKNOWN' ||
+        code === 'QUOTAS_NOT_COPIED' ||
+        code === 'GROUPS_NOT_SELECTED',
+    )
     .sort(worstFirst)
 }
 

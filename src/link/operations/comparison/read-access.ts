@@ -3,8 +3,13 @@ import { mapAll } from '../../../core/bounded-work.ts'
 import type { CutoverSettings } from '../../../core/cutover-settings.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { Finding } from '../../api/cutover-api.ts'
-import { compareAccess, type UsedResource, unknownAccess } from '../../comparison/compare-access.ts'
-import { compareUnmoved } from '../../comparison/compare-unmoved.ts'
+import {
+  type AccessComparison,
+  compareAccess,
+  type UsedResource,
+  unknownAccess,
+} from '../../comparison/compare-access.ts'
+import { compareUnmoved, revokedUsers } from '../../comparison/compare-unmoved.ts'
 import { EffectiveAccess } from '../../comparison/effective-access.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
@@ -39,12 +44,14 @@ export interface AccessFindings {
   readonly users: Finding[]
   /** The readiness report omits these, because revoking access at the source is a normal step of a migration. */
   readonly revoked: Finding[]
+  readonly revokedUsers: Finding[]
 }
 
 /** The resources that could be found, and why others may be missing. */
 interface Found {
   readonly resources: readonly UsedResource[]
   readonly problem?: unknown
+  readonly isUnusedGroup?: AccessComparison['isUnusedGroup']
 }
 
 interface Reading {
@@ -67,7 +74,9 @@ export async function accessFindings(
   const { configs } = runtime
   const reading = { source: cluster, configs, topics, signal: options.signal }
   const orNone = (find: (reading: Reading) => Promise<Found & { readonly read?: ReadonlySet<string> }>) =>
-    cluster.whileResponding(() => find(reading)).catch(problem => ({ resources: [], problem, read: undefined }))
+    cluster
+      .whileResponding(() => find(reading))
+      .catch(problem => ({ resources: [], problem, read: undefined, isUnusedGroup: undefined }))
   const [source, destination, groups, writers, written] = await Promise.all([
     sourceAccess(context, linkId, topics, options),
     destinationAccess(context, linkId, topics),
@@ -90,6 +99,7 @@ export async function accessFindings(
     source,
     destination,
     resources: [...ofTopics, ...groups.resources, ...writers.resources],
+    isUnusedGroup: groups.isUnusedGroup,
     groupPrefix: groupPrefixOf(configs),
     lockout: options.allowLockout ? 'INFO' : (options.lockout ?? 'FAILED'),
     aclsCommand: ACLS_COMMAND,
@@ -113,6 +123,7 @@ export async function accessFindings(
       ...unknown('INFO', 'transactional ids', writers),
     ],
     users: compareUnmoved(comparison),
+    revokedUsers: revokedUsers(comparison),
     revoked: revokedAccess(comparison, {
       configs,
       sides: runtime.sides(),
@@ -207,7 +218,12 @@ async function syncedGroups({ source, configs, topics, signal }: Reading): Promi
       ]
     })
   })
-  return { resources: byKind.flat(), problem, read }
+  const active = listing.groups.flatMap(({ groupId, state }) => (state === 'Empty' || state === 'Dead' ? [] : groupId))
+  const isUnusedGroup = (name: string, isPrefix: boolean): boolean =>
+    !listing.problem &&
+    !isSelectedFor(filters, name, 'LOCAL_MIRROR') &&
+    !active.some(id => (isPrefix ? id.startsWith(name) : id === name))
+  return { resources: byKind.flat(), problem, read, isUnusedGroup }
 }
 
 async function transactionalIds({ source, topics, signal }: Reading): Promise<Found> {

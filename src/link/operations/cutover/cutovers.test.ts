@@ -331,7 +331,7 @@ test('the readiness report names what would affect clients, and only strict mode
       'WARNING orders: vendor.setting is 2 at the source and not set at the destination.',
       'WARNING topics: User:app loses Read on the topic orders at the destination. Grant that there, or remove the ' +
         'DENY that overrides the grant.',
-      'WARNING User:app: The user has SCRAM credentials only at the source.',
+      'WARNING User:app: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
     ],
   )
   await rejects(begin(fixture, { ...closed, strict: true }), /not ready/)

@@ -28,6 +28,7 @@ import { schemasAtFailover, schemasAtPromote } from '../stop/schema-reports.ts'
 import { readSourceRetention } from '../stop/stop-retention.ts'
 import { storeFailoverReport } from '../stop/store-failover-report.ts'
 import { aclBlocker } from './acls-at-reverse.ts'
+import { syncBeforeDrill } from './drill-syncs.ts'
 import { failOverMirror, keepsRetention, previewFailover } from './failover-mirror.ts'
 import { presentMirrors } from './forget-deleted-topics.ts'
 import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
@@ -51,6 +52,7 @@ export interface AlterMirrorsRequest extends MirrorActionOptions {
   readonly action: MirrorAction
   readonly selection: MirrorSelection
   readonly validateOnly: boolean
+  readonly isDrill?: boolean
   readonly awaitExport?: boolean | undefined
   readonly exported?: readonly ExportedRange[] | undefined
   /** A cutover repeats this dry run while it waits, so it must be quick. It waits for no round of schema sync. */
@@ -67,6 +69,7 @@ export async function alterMirrors(
 ): Promise<AlterMirrorRow[]> {
   const link = requireLink(context, request.link)
   if (request.useRecoveryPoint && request.useLatestOffsets) throw linkError('FAILOVER_OPTIONS_CONFLICT', {})
+  if (request.isDrill) await syncBeforeDrill(context, link.linkId)
   const { selection } = request
   const work = actions[request.action]
   const more = work.moreTopics ? await work.moreTopics(context, link) : []
@@ -83,13 +86,14 @@ export async function alterMirrors(
     for (const topic of members) setUnits.set(topic, ofSet)
   }
   // Only the response waits for these checks, never the action.
-  const omitted = work.findOmitted?.(context, link, topics)
+  const omitted = work.findOmitted?.(context, link, topics, request)
   const leftBehind = isByPattern && work.findLeftBehind ? work.findLeftBehind(context, link, selection) : polled
   const creations = Promise.resolve(unit.fits).then(
     () => work.cancelCreations?.(context, link.linkId, request) ?? [],
     () => [],
   )
-  const timeoutMs = request.isOfCutover ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
+  const timeoutMs =
+    request.isOfCutover || request.isDrill ? undefined : work.comparisonMs?.[request.validateOnly ? 'preview' : 'run']
   const compared = timeoutMs === undefined ? [] : compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
   const { report, finalReport, recovery } = (await work.prepare?.(context, link, { ...request, topics })) ?? {}
   const plan = { ...request, topics, work, phases: new Phases(context.clock), recovery, blocker }
@@ -268,7 +272,9 @@ async function prepareFailover(
 ): Promise<Preparation> {
   const withSchemas = schemasAtFailover(context, link.linkId)
   const [{ report, ...synced }] = await Promise.all([
-    (request.validateOnly ? previewOffsetsForFailover : syncOffsetsForFailover)(context, link, topics),
+    request.validateOnly
+      ? previewOffsetsForFailover(context, link, topics, request)
+      : syncOffsetsForFailover(context, link, topics),
     !keepsRetention(context, link, request) && readSourceRetention(context, link, topics),
     request.validateOnly &&
       context.nodes.reports.readWriters(

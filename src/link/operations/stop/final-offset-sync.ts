@@ -8,7 +8,7 @@ import { listed } from '../../../core/listed.ts'
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, type Warning } from '../../../core/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
-import { SOURCE_TIMEOUT_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
+import { sourceTimeoutMs, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -100,8 +100,9 @@ export async function previewOffsetsForFailover(
   context: Context,
   link: LinkRecord,
   topics: readonly string[],
+  request: { readonly isDrill?: boolean } = {},
 ): Promise<FinalSync> {
-  const scope = scopeOf(context, link, topics)
+  const scope = scopeOf(context, link, topics, request)
   if (!scope) return { report: row => row, previews: new Map() }
   const compared: GroupComparison[] = []
   const [problem] = await Promise.all([
@@ -145,7 +146,12 @@ export async function previewOffsetsForFailover(
 }
 
 /** Undefined if the link syncs no groups, or none of the topics is a running mirror. */
-function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly string[]) {
+function scopeOf(
+  context: Context,
+  { linkId }: LinkRecord,
+  topics: readonly string[],
+  request: { readonly isDrill?: boolean } = {},
+) {
   const { source, configs, groupStates, sides } = context.runtime(linkId) ?? {}
   const mirrors = topics
     .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
@@ -154,7 +160,7 @@ function scopeOf(context: Context, { linkId }: LinkRecord, topics: readonly stri
     return undefined
   const partsOf = (signal: AbortSignal) =>
     groupKinds.map(kind => ({ ...groupsOf(context, { linkId, source, configs, groupStates, sides }, kind), signal }))
-  return { mirrors, source, configs, states: groupStates, partsOf, responseMs: configs.must(SOURCE_TIMEOUT_KEY) }
+  return { mirrors, source, configs, states: groupStates, partsOf, responseMs: sourceTimeoutMs(configs, request) }
 }
 
 /**

@@ -6,7 +6,7 @@
 import { withDeadline } from '../../../core/time-limit.ts'
 import { coded, warned } from '../../../core/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
-import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
+import { sourceTimeoutMs } from '../../config/recovery-configs.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -24,6 +24,7 @@ export async function findOmittedPartitions(
   { desired, runtime, clock }: Pick<OperationContext, 'desired' | 'runtime' | 'clock'>,
   { linkId }: LinkRecord,
   topics: readonly string[],
+  request: { readonly isDrill?: boolean },
 ): Promise<(row: AlterMirrorRow) => AlterMirrorRow> {
   const link = runtime(linkId)
   const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
@@ -33,7 +34,7 @@ export async function findOmittedPartitions(
   if (link && source && mirrors.length > 0) {
     const names = mirrors.map(({ sourceTopic }) => sourceTopic)
     // Without a response, the result of the last partition sync applies.
-    const response = await withDeadline(clock, link.configs.must(SOURCE_TIMEOUT_KEY), signal =>
+    const response = await withDeadline(clock, sourceTimeoutMs(link.configs, request), signal =>
       queryTopics(names, some => source.describeTopics(some, signal), signal),
     ).catch(() => undefined)
     isSilent = !response || (response.found.length === 0 && response.errors.length > 0)

@@ -122,7 +122,7 @@ export class Verification {
 
   async #run(): Promise<void> {
     const { context, linkId, topics } = this.#options
-    const compared = compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS })
+    const compared = compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS, isStandby: true })
     await mapBounded(this.#topics, parallel, topic => this.#verifyTopic(topic))
     this.#findings = await abortable(compared, this.#abort.signal).catch(error => [
       notCompared('source', 'The clusters', error),

@@ -205,7 +205,7 @@ function inheritsFilters({ autoCreate, filters, shared }: LinkFacts, topic: stri
 }
 
 export function filterConditions({ sourceTopic, link }: Pick<TopicFacts, 'sourceTopic' | 'link'>): Condition[] {
-  const isInherited = !isLeftOutOfAutoCreate(sourceTopic) && inheritsFilters(link, sourceTopic)
+  const isInherited = !isLeftOutOfAutoCreate(sourceTopic, link.shared.inherited) && inheritsFilters(link, sourceTopic)
   const filters = isInherited ? link.shared.inherited : link.filters
   const { include, exclude } = decidingFilters(filters, sourceTopic)
   const enabled = autoCreateApplies(link, isInherited)
@@ -215,7 +215,7 @@ export function filterConditions({ sourceTopic, link }: Pick<TopicFacts, 'source
         detail: filters.length === 0 ? 'The link has no topic filters.' : 'No INCLUDE filter matches the topic.',
         hint: `Add a filter to ${AUTO_CREATE}.filters, or create the mirror manually.`,
       })
-  const leftOut = isLeftOutOfAutoCreate(sourceTopic)
+  const leftOut = isLeftOutOfAutoCreate(sourceTopic, filters)
   const detail = exclude
     ? `${filterText(exclude)} matches the topic.`
     : `'${sourceTopic}' is mirrored only if requested by name.`

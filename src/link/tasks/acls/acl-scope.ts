@@ -1,4 +1,6 @@
 /** Which source ACLs belong to what a link moves, for `acl.sync.scope=SELECTION`. */
+
+import { isConnectStatus } from '../../../core/connect-topics.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelected, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '../../ports/acl-names.ts'
@@ -72,6 +74,7 @@ export function aclsInScope(
     acl =>
       aclResourceTypes[acl.resourceType] === 'TOPIC' &&
       (names.has(acl.resourceName) ||
+        isConnectStatus(acl.resourceName, mirrored) ||
         overlaps(topics, acl) ||
         overlaps(inherited, acl) ||
         (isWide(acl) && mirrored.some(each => covers(acl, each)))),

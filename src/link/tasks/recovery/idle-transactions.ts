@@ -16,6 +16,12 @@ interface PendingRound {
   readonly ends: readonly PartitionEnd[]
 }
 
+/** The batches below `next` belong to the transactions in `key`. A check that times out continues there. */
+interface Scan {
+  readonly key: string
+  next: number
+}
+
 interface Query {
   readonly source: SourceCluster
   readonly signal: AbortSignal
@@ -34,6 +40,7 @@ const READ_BYTES = 1 << 20
 export class IdleTransactions {
   readonly #held: HeldOffsets
   readonly #clock: Clock
+  readonly #scans = new WeakMap<MirrorRecord, Map<number, Scan>>()
   readonly #checkedMs = new WeakMap<MirrorRecord, number>()
 
   constructor(held: HeldOffsets, clock: Clock) {
@@ -87,11 +94,25 @@ export class IdleTransactions {
       return false
     if (offset >= end) return true
     if (!transactions.some(({ startOffset }) => startOffset <= offset)) return false
-    const bytes = await source.readBatches(record.sourceTopic, partition, { offset, maxBytes: READ_BYTES, signal })
-    const batches = [...batchesIn(bytes)].filter(({ baseOffset }) => baseOffset < end)
-    const isOfIdle = batches.every(
-      batch => isTransactional(batch) && !isControl(batch) && isIdle(batch.producerId, batch.baseOffset),
-    )
-    return isOfIdle && (batches.at(-1)?.lastOffset ?? -1) >= end - 1
+    const key = `${offset} ${transactions.map(({ producerId, startOffset }) => `${producerId}@${startOffset}`)}`
+    const scans = this.#scans.get(record) ?? new Map<number, Scan>()
+    const known = scans.get(partition)
+    const scan = known?.key === key ? known : { key, next: offset }
+    this.#scans.set(record, scans.set(partition, scan))
+    while (scan.next < end) {
+      const bytes = await source.readBatches(record.sourceTopic, partition, {
+        offset: scan.next,
+        maxBytes: READ_BYTES,
+        signal,
+      })
+      const batches = [...batchesIn(bytes)].filter(({ baseOffset }) => baseOffset < end)
+      const isOfIdle = batches.every(
+        batch => isTransactional(batch) && !isControl(batch) && isIdle(batch.producerId, batch.baseOffset),
+      )
+      const next = (batches.at(-1)?.lastOffset ?? -1) + 1
+      if (!isOfIdle || next <= scan.next) return false
+      scan.next = next
+    }
+    return true
   }
 }

@@ -1,0 +1,18 @@
+/** Recognizes the internal topics of Kafka Connect by their names. */
+
+/** The usual names of Kafka Connect's `offset.storage.topic`, also with Debezium, Strimzi and MSK Connect. */
+export const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_.]|$)|^mm2-offsets\./i
+
+export const isMskConnectOffsets = (topic: string): boolean => topic.startsWith('__amazon_msk_connect_offsets_')
+
+/** True for the `status.storage.topic` of the workers whose offsets topic is among `others`. */
+export function isConnectStatus(topic: string, others: readonly string[]): boolean {
+  const [, before, after] = /^(.*[-_.])status(?:es)?([-_.].*|)$/.exec(topic) ?? []
+  if (before === undefined) return false
+  return ['offset', 'offsets']
+    .map(word => `${before}${word}${after}`)
+    .some(name => CONNECT_OFFSETS.test(name) && others.includes(name))
+}
+
+export const CREATE_STATUS_TOPIC =
+  "Create Kafka Connect's status topic at the destination, empty and with cleanup.policy=compact."
