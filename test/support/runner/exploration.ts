@@ -69,6 +69,10 @@ const ofSwarm = (name: string, suite: string): Exploration => ({
 
 /** The longest turns come first. */
 export const EXPLORATIONS: readonly Exploration[] = [
+  {
+    ...ofSuite('year', 'failover/year', { LOCKSTEP_MODE: 'joined', LOCKSTEP_ROUNDS: '4' }),
+    missing: () => skipWithout('java'),
+  },
   ofSwarm('joined-swarm', 'joined/joined-swarm'),
   ofSwarm('client-swarm', 'client/client-swarm'),
   ofSwarm('standalone-swarm', 'mirroring/swarm'),

@@ -59,6 +59,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'failover/recovery-events',
   'failover/recovery-points',
   'failover/sets',
+  'failover/year+joined',
   'interfaces/command-line',
   'interfaces/command-results',
   'interfaces/rest-contract',
@@ -119,6 +120,12 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'failover/joined-failover': {
     without: /survives a broker restart|Lockstep's own topics|a replacement node|although the Kafka leader/,
   },
+  'failover/year+joined': {
+    env: {
+      LOCKSTEP_EVENTS:
+        'deploy-without-standby-user,reset-group,delete-user;revoke-acl,deploy,rotate-password-without-file',
+    },
+  },
   'joined/forwarding': {
     without:
       /keeps an operator's under either fence|node 1002 dies|is stopped and started|is rolled back resumes|are compacted|in the retry window|with both nodes dead/,
@@ -168,6 +175,8 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
     LOCKSTEP_DESTINATION_SHAPE: '1+3',
   },
   'failover/promote+kafka-3': FROM_KAFKA_3,
+  'failover/year+joined': { LOCKSTEP_MODE: 'joined' },
+  'failover/year+three-brokers': { LOCKSTEP_MODE: 'joined', LOCKSTEP_BROKERS: '3', LOCKSTEP_ROUNDS: '4' },
   'failback/primary-side+joined': { LOCKSTEP_EAST_MODE: 'joined' },
   'joined/forwarding+kafka-3': INTO_KAFKA_3,
   'joined/forwarding+tails': LARGE_BATCH_TAILS,

@@ -1,0 +1,66 @@
+/** Judges a new primary with Java clients alone: every application works, nothing is skipped, and no revoked user reads. */
+import type { Application } from './application.ts'
+import type { Company } from './company.ts'
+import type { Region } from './region.ts'
+
+/** By application, the values that had been acknowledged at some moment. */
+export type Acknowledged = ReadonlyMap<Application, readonly string[]>
+
+export async function acknowledgedNow({ applications }: Company): Promise<Acknowledged> {
+  for (const application of applications) await application.collect()
+  return new Map(applications.map(application => [application, [...application.acknowledged.keys()]]))
+}
+
+/** The offset of each value. */
+async function contentsOf({ admin }: Region, topic: string): Promise<Map<string, number>> {
+  const partitions = await admin.consume(topic, { content: true, isolation: 'read_committed' })
+  return new Map(
+    Object.values(partitions).flatMap(({ records }) => records.map(row => [String(row[7]), row[0]] as const)),
+  )
+}
+
+/** Starts the applications at the primary. At most `reportedLoss` of the `promised` records may be missing there. */
+export async function judgePrimary(company: Company, promised: Acknowledged, reportedLoss: number): Promise<void> {
+  const losses = await Promise.all(
+    company.applications.map(application =>
+      judgeApplication(company, application, promised.get(application) ?? []).catch(error => {
+        company.violate(`${application.name} has not survived: ${error.message.split('\n')[0]}`)
+        return 0
+      }),
+    ),
+  )
+  const lost = losses.reduce((sum, each) => sum + each, 0)
+  if (lost > reportedLoss) company.violate(`${lost} records are lost (${losses}), but ${reportedLoss} were reported`)
+  for (const { user, topic, isRevoked } of company.readers) {
+    const result = await company.primary
+      .as(user)
+      .consume(topic)
+      .then(
+        () => 'access',
+        error => error.javaClass,
+      )
+    if (!(isRevoked ? /Authorization|Authentication/ : /^access$/).test(result))
+      company.violate(`${isRevoked ? 'the revoked' : 'the valid'} ${user} gets ${result}`)
+  }
+}
+
+/** Resolves to the number of promised records that are missing. */
+async function judgeApplication(
+  company: Company,
+  application: Application,
+  promised: readonly string[],
+): Promise<number> {
+  const { name, topic, output, acknowledged, processed } = application
+  const present = await contentsOf(company.primary, topic)
+  for (const [value, { offset }] of acknowledged) {
+    if (!present.has(value)) acknowledged.delete(value)
+    else if (present.get(value) !== offset)
+      company.violate(`${topic} has a record of offset ${offset} at ${present.get(value)}`)
+  }
+  await application.start(company.primary)
+  await application.awaitWork()
+  const done = output ? await contentsOf(company.primary, output) : processed
+  const skipped = [...present.keys()].filter(value => !done.has(value) || !processed.has(value))
+  if (skipped.length > 0) company.violate(`${name} has skipped ${skipped.length} of ${present.size} records`)
+  return promised.filter(value => !present.has(value)).length
+}
