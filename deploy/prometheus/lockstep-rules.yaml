@@ -310,7 +310,7 @@ groups:
         annotations:
           summary: "A certificate of node {{ $labels.instance }} expires within 14 days"
           description: "New connections fail once it has expired, and a failover needs them."
-          check: "The labels of the two metrics name the listener, the connection or the link."
+          check: "Look at the labels of the two metrics, which name the listener, the connection or the link."
           remedy: "Replace the key store or trust store. If your certificates are renewed later than that, lower the threshold."
           runbook: docs/generated/alerts.md#lockstepcertificateexpiring
       - alert: LockstepCredentialsRefused
@@ -320,7 +320,7 @@ groups:
         annotations:
           summary: "New connections of node {{ $labels.instance }} fail TLS or authentication"
           description: "Mirroring continues on the open connections, but a failover may not finish."
-          check: "`lockstep node list` shows the error."
+          check: "Look at the error in `lockstep node list`."
           remedy: "Renew the node's certificate, trust store or password. The node needs no restart."
           runbook: docs/generated/alerts.md#lockstepcredentialsrefused
       - alert: LockstepDiskFilling

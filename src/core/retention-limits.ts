@@ -51,3 +51,13 @@ export const stillApplies = (decided: BoundedRetention, now: BoundedRetention | 
   now?.retentionMs === decided.retentionMs &&
   now.retentionBytes === decided.retentionBytes &&
   now.endOffset >= decided.endOffset
+
+export interface MirrorRetention extends RetentionLimits {
+  /**
+   * SOURCE: the mirror follows the source's log start offset, and has no limits. MIRROR: the operator has set the
+   * limits. DEFAULT: they are this cluster's defaults, or values that the link once copied. UNKNOWN: nothing is deleted.
+   */
+  readonly origin: 'SOURCE' | 'MIRROR' | 'DEFAULT' | 'UNKNOWN'
+  /** True if the limits apply only to records that the source has deleted. */
+  readonly keepsSourceRecords: boolean
+}

@@ -1,3 +1,4 @@
+/** The port through which log retention learns what it may delete from a topic. */
 import type { BoundedRetention } from '../core/retention-limits.ts'
 import type { Uuid } from '../core/uuid.ts'
 

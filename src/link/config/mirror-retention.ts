@@ -1,16 +1,6 @@
 /** Decides what deletes the records of a mirror, in every mode. Pure. */
-import { RETENTION_KEYS, type RetentionLimits, retentionLimits } from '../../core/retention-limits.ts'
+import { type MirrorRetention, RETENTION_KEYS, retentionLimits } from '../../core/retention-limits.ts'
 import type { DestinationTopicConfig } from '../ports/index.ts'
-
-export interface MirrorRetention extends RetentionLimits {
-  /**
-   * SOURCE: the mirror follows the source's log start offset, and has no limits. MIRROR: the operator has set the
-   * limits. DEFAULT: they are this cluster's defaults, or values that the link once copied. UNKNOWN: nothing is deleted.
-   */
-  readonly origin: 'SOURCE' | 'MIRROR' | 'DEFAULT' | 'UNKNOWN'
-  /** True if the limits apply only to records that the source has deleted. */
-  readonly keepsSourceRecords: boolean
-}
 
 export interface RetentionFacts {
   /** The configs that the link syncs. */

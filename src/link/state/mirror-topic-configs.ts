@@ -3,14 +3,9 @@
  * mirror's record then keeps their intended values.
  */
 import { isRaisedSegmentBytes } from '../../core/raised-segment-bytes.ts'
-import { keepsLess, RETENTION_KEYS } from '../../core/retention-limits.ts'
+import { keepsLess, type MirrorRetention, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import {
-  isSetByOperator,
-  type MirrorRetention,
-  mirrorRetention,
-  type RetentionFacts,
-} from '../config/mirror-retention.ts'
+import { isSetByOperator, mirrorRetention, type RetentionFacts } from '../config/mirror-retention.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'

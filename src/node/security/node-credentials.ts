@@ -3,7 +3,6 @@
  * renewal needs no restart. What cannot be loaded leaves the previous value in place, and is reported.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { singleLine } from '../../cli/text-width.ts'
 import type { SecurityTexts } from '../../client/properties/client-settings.ts'
 import { jaasOptions } from '../../client/security/sasl-mechanism.ts'
 import type { QuorumSecurity } from '../../controller/joined/quorum-connection.ts'
@@ -86,7 +85,7 @@ export class NodeCredentials {
   reload(): Promise<void> {
     return this.#reloads.run(async () => {
       const errors: string[] = []
-      const note = (error: unknown): void => void errors.push(singleLine(messageOf(error)))
+      const note = (error: unknown): void => void errors.push(messageOf(error))
       await this.#rereadSettings().catch(note)
       for (const peer of this.#peers.keys()) await this.#loadPeer(peer).catch(note)
       this.#reloadError = errors[0]

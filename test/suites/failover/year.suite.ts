@@ -35,7 +35,7 @@ function drawYear(random: Random): EventName[][] {
   return Array.from({ length: chosenRounds(8) }, () => Array.from({ length: 1 + integerBelow(5, random) }, draw).flat())
 }
 
-test(`a drill that passes means that the failover works, with seed ${seed} [drill: ${mode === 'joined' ? 'joined, ' : ''}client]`, {
+test(`a drill that passes means that the failover works, with seed ${seed} [drill: ${mode}] [drill: client]`, {
   skip: skipWithout('java') || skipWithoutHistory(),
   timeout: 3_600_000,
 }, async t => {
