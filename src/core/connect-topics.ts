@@ -5,10 +5,13 @@ export const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_
 
 export const isMskConnectOffsets = (topic: string): boolean => topic.startsWith('__amazon_msk_connect_offsets_')
 
+/** Stricter than `CONNECT_OFFSETS`, because a topic that is taken for the status topic gets no mirror. */
+const OF_CONNECT = /(^|[-_.]|kafka)(connect|debezium|dbz)([-_.]|$)/i
+
 /** True for the `status.storage.topic` of the workers whose offsets topic is among `others`. */
 export function isConnectStatus(topic: string, others: readonly string[]): boolean {
   const [, before, after] = /^(.*[-_.])status(?:es)?([-_.].*|)$/.exec(topic) ?? []
-  if (before === undefined) return false
+  if (before === undefined || !OF_CONNECT.test(topic) || topic.startsWith('__amazon_msk_')) return false
   return ['offset', 'offsets']
     .map(word => `${before}${word}${after}`)
     .some(name => CONNECT_OFFSETS.test(name) && others.includes(name))

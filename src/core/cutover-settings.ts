@@ -4,7 +4,7 @@ export interface CutoverSettings {
   readonly blockWrites?: boolean | undefined
   /** The source's `allow.everyone.if.no.acl.found`. Required to block a topic that has no ACL. */
   readonly sourceAllowsEveryone?: boolean | undefined
-  /** Proceeds although clients that need no ACL at the source will be denied access at the destination. */
+  /** Proceeds although active clients will be denied access at the destination. */
   readonly allowLockout?: boolean | undefined
   /** Warnings also make the link not ready. */
   readonly strict?: boolean | undefined

@@ -34,6 +34,13 @@ export async function commitWithoutMember(
   return { kind: 'failed', message: refusalText(refused, { groupId, topic }) }
 }
 
+/**
+ * If the cluster refuses the deletion, a commit of -1 serves consumers as well, and needs no DELETE on the group. Java's
+ * admin client returns null for such an offset, which some tools do not expect.
+ */
+export const isDeletion = (offsets: readonly GroupOffset[]): boolean =>
+  offsets.length > 0 && offsets.every(({ offset }) => offset < 0)
+
 /** Names the missing permission for an authorization error, and otherwise the error code. */
 export function refusalText(
   errorCode: number,

@@ -6,11 +6,11 @@ import { ZERO_UUID } from '../core/uuid.ts'
 import type { DestinationGroup, GroupCommit, GroupOffset } from '../link/ports/index.ts'
 import { type MetadataImage, topicByName } from '../metadata/metadata-image.ts'
 import { ErrorCode, errorName } from '../protocol/errors.ts'
-import { commitWithoutMember } from './group-commit.ts'
+import { commitWithoutMember, isDeletion } from './group-commit.ts'
 
 export type LinkedGroups = Pick<
   GroupCoordinator,
-  'ensureTopic' | 'fetchOffsets' | 'commitOffsets' | 'describeGroup' | 'listGroups'
+  'ensureTopic' | 'fetchOffsets' | 'commitOffsets' | 'deleteOffsets' | 'describeGroup' | 'listGroups'
 > & {
   readonly consumers: Pick<GroupCoordinator['consumers'], 'find'>
 }
@@ -52,12 +52,16 @@ export const membershipOf = (members: readonly Parameters<typeof memberOf>[0][] 
 /**
  * The coordinator checks that the group is empty and stores the offsets in one step, so no consumer joins in between.
  */
-export function commitToGroup(
+export async function commitToGroup(
   groups: LinkedGroups,
   commit: { readonly groupId: string; readonly offsets: readonly GroupOffset[] },
   image: MetadataImage,
 ): Promise<GroupCommit> {
-  return commitWithoutMember(commit, offsets =>
+  if (isDeletion(commit.offsets)) {
+    const { errorCode, codes } = await groups.deleteOffsets(commit.groupId, commit.offsets)
+    if ([errorCode, ...codes].every(code => code === ErrorCode.NONE)) return { kind: 'committed' }
+  }
+  return await commitWithoutMember(commit, offsets =>
     groups.commitOffsets({
       groupId: commit.groupId,
       generationId: -1,

@@ -29,7 +29,7 @@ import { sourceTopics } from './operations/links/source-topics.ts'
 import { MirrorFences } from './operations/mirror-fences.ts'
 import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
 import { createDiscoveredMirror, createMirror } from './operations/mirrors/create-mirror.ts'
-import { alterOwnRetention, fencedRetentionKeys } from './operations/mirrors/own-retention.ts'
+import { alterOwnRetention, ownRetentionKeys } from './operations/mirrors/own-retention.ts'
 import { previewRetention } from './operations/mirrors/retention-change.ts'
 import { Reconciler } from './operations/reconciler.ts'
 import { readBatches } from './operations/restore/read-batches.ts'
@@ -103,7 +103,7 @@ export class Engine implements api.LinkEngine {
   readonly adoptGroup = this.#operation(adoptGroup)
   readonly previewRetention = this.#operation(previewRetention)
   readonly alterOwnRetention = this.#operation(alterOwnRetention)
-  readonly fencedRetentionKeys = (topic: string) => (this.replayed ? fencedRetentionKeys(this.#context, topic) : [])
+  readonly ownRetentionKeys = (topic: string) => (this.replayed ? ownRetentionKeys(this.#context, topic) : [])
   readonly moveGroup = this.#operation(moveGroup)
   readonly readBatches = this.#operation(readBatches)
   readonly listGroupOffsets = this.#query(groupOffsetViews)

@@ -55,7 +55,12 @@ export interface RestContext {
   readonly access: AccessCheck
   readonly health: Health
   /** This node's own. `check` tries them on new connections. */
-  readonly credentials?: { readonly nodeId: number; error(): string | undefined; check(): Promise<void> }
+  readonly credentials?: {
+    readonly nodeId: number
+    error(): string | undefined
+    warning(): string | undefined
+    check(): Promise<void>
+  }
   readonly metrics: readonly MetricsSource[]
   /** The operator's page; undefined = it was not built. */
   readonly ui: UiFiles | undefined

@@ -196,7 +196,7 @@ test('a request is dropped if its client disconnects during the wait', async t =
 
 test("of the changes of topic configs, only those of a mirror's own retention go to the coordinator", async t => {
   const { app, engine, cluster } = await start(t, async () => new Response(null, { status: 204 }))
-  engine.fencedRetentionKeys = topic => (topic === 'orders' ? ['retention.ms'] : [])
+  engine.ownRetentionKeys = topic => (topic === 'orders' ? ['retention.ms'] : [])
   const isSent = async (method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, payload?: object) => {
     await app.inject({ method, url: `${BASE}/topics/${path}`, ...(payload && { payload }) })
     return cluster.sentTo.splice(0).length > 0

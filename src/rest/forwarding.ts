@@ -24,7 +24,7 @@ function changesOwnRetention(request: FastifyRequest, engine: RestContext['engin
   const { topic_name: topic, name } = request.params as { topic_name: string; name?: string }
   const names =
     name === undefined ? (request.body as Static<typeof AlterConfigsBody>).data.map(entry => entry.name) : [name]
-  return engine.fencedRetentionKeys(topic).some(key => names.includes(key))
+  return engine.ownRetentionKeys(topic).some(key => names.includes(key))
 }
 
 /** Headers of an answer that the client gets too. */

@@ -19,7 +19,7 @@ export const CUTOVER_COMMAND: CommandRow = {
       text: "the source's allow.everyone.if.no.acl.found; required to block a topic that has no ACL",
       completes: ['true', 'false'],
     },
-    { flags: '--allow-lockout', text: 'proceed although clients that need no ACL at the source lose their access' },
+    { flags: '--allow-lockout', text: 'proceed although active clients lose their access' },
     {
       flags: '--quiet-period <time>',
       text: 'time without writes and commits (default: 10s, or from 1s if the block stops steady producers)',

@@ -27,7 +27,7 @@ export const NODE_COMMANDS: readonly CommandRow[] = [
   },
   {
     path: 'node unregister',
-    text: 'unregister a permanently stopped node (joined mode only)',
+    text: 'unregister a permanently stopped node (joined and client mode)',
     argument: '<node-id>',
     options: [FORCE],
     load: async () => (await import('../commands/node/unregister.ts')).unregisterNode,

@@ -15,8 +15,9 @@ import {
 } from '../../link/ports/index.ts'
 import { ErrorCode } from '../../protocol/errors.ts'
 import { OffsetCommitApi } from '../../protocol/messages/08-offset-commit.ts'
+import { OffsetDeleteApi } from '../../protocol/messages/47-offset-delete.ts'
 import { AlterShareGroupOffsetsApi } from '../../protocol/messages/91-alter-share-group-offsets.ts'
-import { commitWithoutMember, refusalText } from '../group-commit.ts'
+import { commitWithoutMember, isDeletion, refusalText } from '../group-commit.ts'
 import { GroupCoordinators, type GroupCoordinatorsOptions, isCoordinatorError } from './group-coordinators.ts'
 
 interface GroupRequestsOptions extends GroupCoordinatorsOptions {
@@ -71,8 +72,12 @@ export class GroupRequests {
     return failed ? unreadable(failed.errorCode, { groupId, topic: failed.topic }) : groupOf(...result)
   }
 
-  commit(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
-    return commitWithoutMember({ groupId, offsets }, async some => {
+  async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
+    if (isDeletion(offsets)) {
+      const codes = await this.#write(groupId, connection => deleteAt(connection, groupId, offsets))
+      if ([codes].flat().every(code => code === ErrorCode.NONE)) return { kind: 'committed' }
+    }
+    return await commitWithoutMember({ groupId, offsets }, async some => {
       const result = await this.#write(groupId, connection => commitTo(connection, groupId, some))
       return typeof result === 'number' ? some.map(() => result) : result
     })
@@ -120,6 +125,16 @@ const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: G
   hasMembers,
   ...(members.length > 0 && { members }),
 })
+
+/** Resolves to the error codes. */
+async function deleteAt(connection: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> {
+  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, some]) => ({
+    name,
+    partitions: some.map(({ partition }) => ({ partitionIndex: partition })),
+  }))
+  const { response } = await connection.send(OffsetDeleteApi, { groupId, topics }, { timeoutMs: COMMIT_MS })
+  return [response, ...response.topics.flatMap(({ partitions }) => partitions)].map(({ errorCode }) => errorCode)
+}
 
 async function alterShareOffsets(
   connection: Connection,

@@ -241,7 +241,7 @@ export interface MirrorView {
   /** Present while clients can write to the mirror. It does not lower the health, because it may be a choice. */
   readonly fenceWarning?: string
   /** Absent once the mirror has stopped. */
-  readonly retention?: MirrorRetention & { readonly description: string }
+  readonly retention?: MirrorRetention & { readonly ownConfigs: readonly string[]; readonly description: string }
   readonly allowedActions: readonly string[]
   /** The errors that block a state transition, such as a promote. They are cleared when it succeeds. */
   readonly stateTransitionErrors: readonly {
@@ -435,7 +435,7 @@ export interface LinkEngine {
     options?: { validateOnly: boolean },
   ): Promise<{ readonly warnings: readonly Warning[] }>
   /** The retention configs that the topic's fence overrides, and that only `alterOwnRetention` can change. */
-  fencedRetentionKeys(topic: string): readonly string[]
+  ownRetentionKeys(topic: string): readonly string[]
   /** Null resets a config. */
   alterOwnRetention(
     topic: string,

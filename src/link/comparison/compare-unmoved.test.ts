@@ -86,3 +86,30 @@ test('a user without ACLs is uncertain, and a user with ACLs that only the desti
     ['User:app'],
   )
 })
+
+test('a missing user of a topic in use blocks a cutover, unless the destination has no SCRAM users', () => {
+  const statusOf = (users: Record<string, number[]>, lockout: 'FAILED' | 'INFO') =>
+    compareUnmoved({
+      source: facts({ rules, ...scram({ app: [1] }) }),
+      destination: facts(scram(users)),
+      resources: [{ ...topic('orders'), uses: ['READ'] }],
+      lockout,
+    })[0]?.status
+  deepStrictEqual(
+    [statusOf({ node: [1] }, 'FAILED'), statusOf({ node: [1] }, 'INFO'), statusOf({}, 'FAILED')],
+    ['FAILED', 'WARNING', 'WARNING'],
+  )
+})
+
+test('a user that only the destination has is named if everyone may read the topic', () => {
+  const source = facts({ rules: { ...rules, acls: [acl('ALLOW * READ TOPIC orders')] }, ...scram({ app: [1] }) })
+  const found = revokedUsers({
+    source,
+    destination: facts(scram({ app: [1], leaver: [1] })),
+    resources: [topic('orders')],
+  })
+  deepStrictEqual(
+    found.map(({ subject, uncertain }) => [subject, uncertain]),
+    [['User:leaver', true]],
+  )
+})

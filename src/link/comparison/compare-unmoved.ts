@@ -6,7 +6,8 @@ import { type ClientQuota, isUnread, type Unread } from '../ports/index.ts'
 import { type AccessComparison, unknownAccess, usersOf } from './compare-access.ts'
 import { EffectiveAccess, EVERYONE } from './effective-access.ts'
 
-type Comparison = Pick<AccessComparison, 'source' | 'destination' | 'resources'>
+type Comparison = Pick<AccessComparison, 'source' | 'destination' | 'resources'> &
+  Partial<Pick<AccessComparison, 'lockout'>>
 
 /** The users of the source that may use the resources. */
 interface Users {
@@ -45,7 +46,8 @@ const unknown = (status: Finding['status'], what: OptionalSubject, side: string,
   unknownAccess(status, status === 'INFO' ? what : side, `The ${what} of the ${side} are unknown: ${reason}.`)
 
 /** Kafka lists only SCRAM users. Other principals are known from their ACLs. */
-function compareScramUsers({ source, destination }: Comparison, users: Users): Finding[] {
+function compareScramUsers(comparison: Comparison, users: Users): Finding[] {
+  const { source, destination, resources, lockout } = comparison
   const [there, here] = [source.scramUsers, destination.scramUsers]
   if (isUnread(there)) return [unknown('WARNING', 'SCRAM users', 'source', there)]
   const names = [...new Set([...there.keys(), ...users.named])].filter(users.includes).sort()
@@ -54,6 +56,12 @@ function compareScramUsers({ source, destination }: Comparison, users: Users): F
     const matters = names.some(user => there.has(user) && !isOwn(user))
     return names.length === 0 ? [] : [unknown(matters ? 'WARNING' : 'INFO', 'SCRAM users', 'destination', here)]
   }
+  // A destination without SCRAM users authenticates its clients in another way.
+  const mayLockOut = lockout === 'FAILED' && here.size > 0 && !destination.usesIam && !destination.admitsAnonymous
+  const active = sourceUsers({
+    ...comparison,
+    resources: resources.filter(({ uses }) => mayLockOut && uses.length > 0),
+  })
   return names.flatMap(user => {
     const principal = `User:${user}`
     const [wanted = [], present] = [there.get(user), here.get(user)]
@@ -65,15 +73,15 @@ function compareScramUsers({ source, destination }: Comparison, users: Users): F
       return finding('INFO', principal, 'The user does not use SCRAM. Test its authentication at the destination.')
     // A user that no ACL names may be a broker or an administrator of the source.
     const doubt = !users.named.includes(user) && !users.isOpen && { uncertain: true }
-    if (!present)
-      return {
-        ...finding(
-          'WARNING',
-          principal,
-          'The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
-        ),
-        ...doubt,
-      }
+    const missing =
+      'The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.'
+    if (!present && !active.isOpen && active.named.includes(user))
+      return finding(
+        'FAILED',
+        principal,
+        `${missing} If it authenticates in another way there, or is not to move, pass --allow-lockout.`,
+      )
+    if (!present) return { ...finding('WARNING', principal, missing), ...doubt }
     const text = `The user has ${listed(lacking.map(mechanism => MECHANISMS[mechanism] ?? mechanism))} credentials only at the source.`
     return { ...finding(lacking.length === wanted.length ? 'WARNING' : 'INFO', principal, text), ...doubt }
   })
@@ -86,10 +94,16 @@ export function revokedUsers(comparison: Comparison): Finding[] {
   if (isUnread(there) || isUnread(here) || there.size === 0) return []
   const own = [...source.ownPrincipals, ...destination.ownPrincipals]
   const message =
-    'The user has ACLs, but SCRAM credentials only at the destination. If it was deleted at the source, delete it at the destination too.'
-  return sourceUsers(comparison)
-    .named.filter(user => here.has(user) && !there.has(user) && !own.includes(`User:${user}`))
-    .map(user => ({ ...finding('WARNING', `User:${user}`, message), code: 'USER_REVOKED' }))
+    'The user has access to mirrored topics or their groups, but SCRAM credentials only at the destination. If it was deleted at the source, delete it at the destination too.'
+  const { named, isOpen } = sourceUsers(comparison)
+  return [...here.keys()]
+    .filter(user => (isOpen || named.includes(user)) && !there.has(user) && !own.includes(`User:${user}`))
+    .map(user => ({
+      ...finding('WARNING', `User:${user}`, message),
+      code: 'USER_REVOKED',
+      // A user that no ACL names may be a broker or an administrator of the destination.
+      ...(!named.includes(user) && { uncertain: true }),
+    }))
 }
 
 const entityText = ({ entity }: ClientQuota): string =>

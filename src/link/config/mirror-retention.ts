@@ -7,7 +7,7 @@ export interface RetentionFacts {
   readonly synced: ReadonlySet<string>
   /** The mirror's intended config. Undefined if it cannot be read. */
   readonly configOf: (key: string) => Pick<DestinationTopicConfig, 'value' | 'overridden'> | undefined
-  /** The overrides that the link had written when it stopped syncing them. */
+  /** The overrides that the operator did not set. */
   readonly copied: ReadonlyMap<string, string> | undefined
   /** The limits that the nodes can apply. */
   readonly keys: readonly string[]

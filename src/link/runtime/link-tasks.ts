@@ -245,6 +245,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     alter: (topicId, changes) => guarded(topicId, () => parts.topicConfigs.alter(topicId, changes)),
     changesTowards: (topicId, wanted) => parts.topicConfigs.changesTowards(topicId, wanted),
     readForStop: (...of) => parts.topicConfigs.readForStop(...of),
+    recordCopiedRetention: record => parts.topicConfigs.recordCopiedRetention(record),
     followed: (topicId, wanted) => parts.topicConfigs.followed(topicId, wanted),
     unfollow: topicId => parts.topicConfigs.unfollow(topicId),
     updateFence: topicId => guarded(topicId, () => parts.topicConfigs.updateFence(topicId)),

@@ -2,6 +2,8 @@
  * Reads and sets the intended topic configs of mirrors. The fence may override some configs while mirroring, and the
  * mirror's record then keeps their intended values.
  */
+
+import { isDeepStrictEqual } from 'node:util'
 import { isRaisedSegmentBytes } from '../../core/raised-segment-bytes.ts'
 import { keepsLess, type MirrorRetention, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
@@ -152,32 +154,72 @@ export class MirrorTopicConfigs {
     return mirrorRetention(this.#retentionFacts(record, change))
   }
 
-  /** The record's `copiedRetention` once the link syncs these configs. */
-  copiedRetention(record: MirrorRecord, synced: ReadonlySet<string>): Map<string, string> {
+  /** The retention configs that the operator has set on the mirror. */
+  ownRetentionOf(record: MirrorRecord): string[] {
+    const facts = this.#retentionFacts(record)
+    return RETENTION_KEYS.filter(key => isSetByOperator(facts, key))
+  }
+
+  syncsRetention({ linkId }: Pick<MirrorRecord, 'linkId'>, synced = this.#syncedOf(linkId)): boolean {
+    return RETENTION_KEYS.every(key => synced.has(key))
+  }
+
+  /** The record's `copiedRetention`, now or after a change. */
+  copiedRetention(record: MirrorRecord, { synced, configs }: RetentionChange = {}): Map<string, string> {
     const copied = new Map(record.copiedRetention)
-    for (const key of RETENTION_KEYS.filter(each => this.#syncedOf(record).has(each) && !synced.has(each))) {
+    for (const key of RETENTION_KEYS) {
       const { value, overridden } = this.of(record.topicId, key) ?? {}
-      if (overridden && value != null) copied.set(key, value)
+      const isCopy = this.#syncedOf(record.linkId).has(key)
+        ? synced?.has(key) === false
+        : !record.copiedRetention && this.#seemsCopied(record, key, value)
+      if (configs?.has(key)) copied.delete(key)
+      else if (isCopy && overridden && value != null) copied.set(key, value)
     }
     return copied
   }
 
-  #retentionFacts(record: MirrorRecord, { synced, configs }: RetentionChange = {}): RetentionFacts {
+  /** Must precede the end of a sync. Afterwards, a value of the source would pass for one that the operator has set. */
+  async recordCopiedRetention(record: MirrorRecord, change: RetentionChange = {}): Promise<void> {
+    if (this.syncsRetention(record, change.synced)) return
+    await this.#changes.update(record, now => {
+      const copiedRetention = this.copiedRetention(now, change)
+      return isDeepStrictEqual(copiedRetention, now.copiedRetention) ? now : { ...now, copiedRetention }
+    })
+  }
+
+  /** Sets the limits that a stop has chosen. They do not count as the operator's if the topic becomes a mirror again. */
+  async raiseRetention(record: MirrorRecord, limits: ReadonlyMap<string, string>): Promise<void> {
+    await this.alter(record.topicId, limits)
+    if (this.syncsRetention(record)) return
+    await this.#changes.update(record, now => ({
+      ...now,
+      copiedRetention: new Map([...this.copiedRetention(now), ...limits]),
+    }))
+  }
+
+  /** For a record that does not say where a value came from. */
+  #seemsCopied({ topicId, history, reversal, restore }: MirrorRecord, key: string, value: unknown): boolean {
+    if (history.some(({ event, reason }) => event === 'retention-changed' && reason.includes(key))) return false
+    return Boolean(reversal ?? restore) || value === this.#readForStop.get(topicId)?.get(key)
+  }
+
+  #retentionFacts(record: MirrorRecord, change: RetentionChange = {}): RetentionFacts {
+    const { synced = this.#syncedOf(record.linkId), configs } = change
     // Nodes that write through the client port know the brokers' defaults, but not the sizes of their segments.
     const isClient = this.#destination.appender.comparison === 'record'
     return {
-      synced: synced ?? this.#syncedOf(record),
+      synced,
       configOf: key => {
         const [config, value] = [this.of(record.topicId, key), configs?.get(key)]
         return config && value !== undefined ? { value: value ?? config.inherited, overridden: value !== null } : config
       },
-      copied: synced ? this.copiedRetention(record, synced) : record.copiedRetention,
+      copied: this.syncsRetention(record, synced) ? undefined : this.copiedRetention(record, change),
       keys: isClient ? BY_AGE : RETENTION_KEYS,
       knowsDefaults: isClient || !this.#destination.fence,
     }
   }
 
-  #syncedOf({ linkId }: MirrorRecord): ReadonlySet<string> {
+  #syncedOf(linkId: Uuid): ReadonlySet<string> {
     const link = this.#desired.link(linkId)
     return link ? copiedTopicConfigsOf(link.configs) : NO_KEYS
   }
@@ -189,6 +231,7 @@ export class MirrorTopicConfigs {
   retentionOverrides(record: MirrorRecord): Map<string, string> {
     const { topicId, trueConfigs } = record
     const facts = this.#retentionFacts(record)
+    const { origin } = mirrorRetention(facts)
     const overrides = new Map<string, string>()
     for (const key of RETENTION_KEYS) {
       const { value, overridden } = this.of(topicId, key) ?? {}
@@ -198,9 +241,12 @@ export class MirrorTopicConfigs {
         const atSource = read ?? (overridden ? value : (this.#followed.get(topicId)?.get(key) ?? trueConfigs.get(key)))
         if (!overridden && this.#destination.needsOverride(key, value)) overrides.set(key, atSource ?? '-1')
         else if (atSource !== undefined && keepsLess(value, atSource)) overrides.set(key, atSource)
-      } else if (!overridden && !facts.knowsDefaults)
-        overrides.set(key, (mirrorRetention(facts).origin === 'SOURCE' && read) || '-1')
-      else if (keepsLess(value, read ?? '-1')) overrides.set(key, read ?? '-1')
+      } else if (!overridden && !facts.knowsDefaults) overrides.set(key, (origin === 'SOURCE' && read) || '-1')
+      else {
+        // Beside the operator's own limit, this one has deleted nothing so far.
+        const floor = (origin !== 'MIRROR' && read) || '-1'
+        if (keepsLess(value, floor)) overrides.set(key, floor)
+      }
     }
     return overrides
   }

@@ -36,7 +36,7 @@ test('a changed retention leaves the fence alone, survives a restart, and applie
   deepEqual(values(), ['-1', '7000'])
   equal(fixture.engine.describeHistory('west', 'orders')[0]?.reason, 'retention.ms=7000')
   await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
-  deepEqual([values(), fixture.engine.fencedRetentionKeys('orders')], [['7000', undefined], []])
+  deepEqual([values(), fixture.engine.ownRetentionKeys('orders')], [['7000', undefined], []])
 })
 
 test('a value that is no limit is refused, and changes nothing', async t => {

@@ -1,6 +1,7 @@
 /** Changes flow only from the primary side, whichever cluster that is. The east is the first primary. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import type { Uuid } from '../../core/uuid.ts'
 import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
@@ -364,5 +365,48 @@ test('a group that is deleted after a failover is cleared on the restored cluste
 test('a former primary keeps the offsets of a group that the peer has never synced', async t => {
   const pair = await linked(t, { westHalf: { ...STANDBY_HALF, 'consumer.offset.sync.enable': 'false' } })
   await pair.act(pair.west, REVERSE)
+  const enable = [{ name: 'consumer.offset.sync.enable', operation: 'SET', value: 'true' }] as const
+  await pair.west.engine.alterLinkConfigs('twin', enable, { validateOnly: false })
+  await pair.sync()
   deepEqual([offsetAt(pair.east), offsetAt(pair.west)], [100, undefined])
+})
+
+test('an adopted offset that the source never had stays', async t => {
+  const pair = await linked(t, { isOneWay: true })
+  pair.west.cluster.commit('billing', [{ topic: 'shop.b', partition: 1, offset: 700, metadata: '' }])
+  await pair.west.engine.adoptGroup('twin', 'billing')
+  await pair.sync()
+  equal(pair.west.cluster.groups.get('billing')?.offsets.get('shop.b/1')?.offset, 700)
+})
+
+test('a commit at the standby is reported after the primary has deleted its group', async t => {
+  const pair = await linked(t)
+  commit(pair.west, 800)
+  pair.east.cluster.groups.delete('billing')
+  await pair.sync()
+  match(
+    await pair.warnings(pair.west, 'CLUSTERS_DIFFER'),
+    /billing: The group has offsets here, but none at the source/,
+  )
+})
+
+test("a switch does not turn a topic's retention into a mirror's own limit", async t => {
+  const unsynced = { 'topic.config.sync.include': 'segment.ms' }
+  const pair = await linked(t, {
+    eastHalf: { ...PRIMARY_HALF, ...unsynced },
+    westHalf: { ...STANDBY_HALF, ...unsynced },
+  })
+  const { east, west } = pair
+  const origins = ({ engine }: PeerCluster) =>
+    engine.listMirrors({ link: 'twin', status: undefined }).map(({ retention }) => retention?.origin)
+  east.cluster.alterConfigs(
+    east.cluster.topicNamed('shop.a')?.topicId as Uuid,
+    new Map([['retention.ms', '9000000000']]),
+  )
+  await west.engine.alterOwnRetention('shop.b', new Map([['retention.ms', '8000000000']]), { validateOnly: false })
+  await pair.sync()
+  await pair.act(west, REVERSE)
+  deepEqual(origins(east), ['DEFAULT', 'DEFAULT'])
+  await pair.act(east, REVERSE)
+  deepEqual(origins(west), ['DEFAULT', 'MIRROR'])
 })

@@ -59,7 +59,13 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
     deleteRetentionRatio: deleteRetentionRatio(context, record, live),
     ...(traffic && { traffic }),
     ...(fenceWarning !== undefined && { fenceWarning }),
-    ...(retention && { retention: { ...retention, description: retentionText(retention) } }),
+    ...(retention && {
+      retention: {
+        ...retention,
+        ownConfigs: context.topicConfigs.ownRetentionOf(record),
+        description: retentionText(retention),
+      },
+    }),
     ...actionsOf(context, record),
     stateTransitionErrors: record.state === 'PENDING_STOPPED' ? [...(topic?.promotion?.errors ?? [])] : [],
     stopPoints: record.stopPoints.map(({ partition, stopOffset, lastSourceEpoch, timeMs }) => ({

@@ -61,7 +61,12 @@ export async function startRest(options: RestServerOptions, startup: Startup): P
     {
       ...options.application,
       metrics: [...options.application.metrics, credentialMetrics(options.credentials)],
-      credentials: { nodeId: options.nodeId, error: () => watch.error, check: () => watch.check() },
+      credentials: {
+        nodeId: options.nodeId,
+        error: () => watch.error,
+        warning: () => watch.warning,
+        check: () => watch.check(),
+      },
       authenticator,
       access,
       ui: page,

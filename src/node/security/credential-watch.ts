@@ -3,6 +3,7 @@
  * has expired or its password has changed, so the node would otherwise first notice that during a failover.
  */
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
+import { isDeepStrictEqual } from 'node:util'
 import { sourceErrorOf } from '../../client/source-error-of.ts'
 import { mapAll } from '../../core/bounded-work.ts'
 import { type Clock, repeat, sleep, type Timer } from '../../core/clock.ts'
@@ -54,6 +55,14 @@ export class CredentialWatch {
     return this.#options.credentials.error
   }
 
+  /** It omits the cause, which may quote the file. */
+  get warning(): string | undefined {
+    return (
+      this.#options.credentials.reloadError &&
+      'the node cannot reload its files, and may not start with them. Its log shows why'
+    )
+  }
+
   /** Makes `error` current. Never rejects. */
   check(): Promise<void> {
     const { clock } = this.#options
@@ -90,6 +99,10 @@ export class CredentialWatch {
     const extra = pemBlocks(text)
       .filter(isCertificate)
       .map(block => block.text)
+    const isUnchanged =
+      this.#extraAuthorities === undefined &&
+      isDeepStrictEqual(extra.map(withoutSpace), getCACertificates('extra').map(withoutSpace))
+    if (isUnchanged) return
     if (extra.length > 0) setDefaultCACertificates([...otherAuthorities(), ...extra])
     this.#extraAuthorities = text
   }
@@ -118,12 +131,15 @@ export class CredentialWatch {
 
 const isRefusal = (error: unknown): boolean => ['tls', 'login'].includes(sourceErrorOf(error).failure)
 
+const withoutSpace = (pem: string): string => pem.replace(/\s/g, '')
+
 let others: string[] | undefined
 
 /** The certificates that the process trusted at its start, apart from the extra ones. */
 function otherAuthorities(): string[] {
   others ??= getCACertificates('default').filter(pem => !getCACertificates('extra').includes(pem))
-  return others
+  // With --use-openssl-ca, Node.js does not list OpenSSL's certificates among the default ones.
+  return others.length > 0 ? others : getCACertificates('system')
 }
 
 export const credentialMetrics = (credentials: Pick<NodeCredentials, 'expiriesMs' | 'error'>): MetricsSource =>

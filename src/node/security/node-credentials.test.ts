@@ -85,5 +85,8 @@ test('a refusal lasts until a new connection works, and an expired certificate n
   for (failure of ['tcp', 'login', 'tcp', undefined] as const) results.push(await isRefused())
   credentials.noteExpiry('destination', clock.nowMs())
   deepEqual([...results, await isRefused()], [false, true, true, false, true])
+  credentials.reread = () => Promise.reject(new Error('a typo'))
+  await isRefused()
+  match(watch.warning ?? '', /cannot reload its files/)
   watch.close()
 })

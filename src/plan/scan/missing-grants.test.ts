@@ -73,6 +73,7 @@ test('the grants include what the readiness report asks for', async t => {
     'TOPIC __lockstep_status',
     'TOPIC __consumer_offsets',
     'GROUP shop',
+    'GROUP *',
     'TRANSACTIONAL_ID *',
   ])
   const onIds = ['billing', 'lockstep-cutover:orders'].map(resourceName =>
@@ -94,7 +95,7 @@ test('nodes get ALTER_CONFIGS on closed groups whose configs their principal may
   const source = await sourceWith(t, false, [allow(groups, 'User:link', AclOperation.DESCRIBE_CONFIGS)], 'shop')
   deepStrictEqual(
     (await groupGrants(source, source)).map(({ name, operations }) => `${name} ${operations}`),
-    ['shop READ,ALTER_CONFIGS', '__lockstep READ'],
+    ['shop READ,ALTER_CONFIGS,DELETE', '__lockstep READ'],
   )
 })
 

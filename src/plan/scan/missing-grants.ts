@@ -71,9 +71,17 @@ export async function sourceGrants(
     ...onTopics,
     ...(onTopics.some(({ name, operations }) => name === '*' && operations.includes('READ')) ? [] : onOffsets),
     ...onGroups,
+    ...(await otherGroupGrants(source, onGroups)),
     ...(mayHaveTransactions ? await transactionGrants(source) : []),
     ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE']),
   ]
+}
+
+/** Lets a drill find the unselected groups that read mirrored topics. That alone is never reported as missing. */
+async function otherGroupGrants(source: SourceScan, onSelected: readonly Grant[]): Promise<Grant[]> {
+  const hidden = onSelected.filter(({ operations }) => operations.includes('DESCRIBE'))
+  if (hidden.length === 0 || hidden.some(({ name }) => name === ALL.name)) return []
+  return await grantsOn(source, 'GROUP', [ALL], groupDenials(source.access.cluster.kafka))
 }
 
 /** DESCRIBE on all transactional ids. */
@@ -108,10 +116,21 @@ export async function destinationGrants(destination: ClusterScan, source: Source
 }
 
 /** For nodes in client mode. */
-export function groupGrants(destination: ClusterScan, source: SourceScan): Promise<Grant[]> {
+export async function groupGrants(destination: ClusterScan, source: SourceScan): Promise<Grant[]> {
   const { kafka } = destination.access.cluster
   const groups = [...patternsOf(destination, 'GROUP', source.groupFilters), OWN]
-  return grantsOn(destination, 'GROUP', groups, withGroupConfigs(kafka, 'ALTER_CONFIGS', each(kafka, missingOnGroup)))
+  const grants = await grantsOn(
+    destination,
+    'GROUP',
+    groups,
+    withGroupConfigs(kafka, 'ALTER_CONFIGS', each(kafka, missingOnGroup)),
+  )
+  // The sync works without DELETE, so that alone is never reported as missing.
+  return grants.map(grant =>
+    grant.name !== OWN.name && grant.operations.includes('READ')
+      ? { ...grant, operations: [...grant.operations, 'DELETE'] }
+      : grant,
+  )
 }
 
 const each =

@@ -89,7 +89,7 @@ export class FakeEngine implements LinkEngine {
     ]
   }
 
-  fencedRetentionKeys = (_topic: string): readonly string[] => []
+  ownRetentionKeys = (_topic: string): readonly string[] => []
 
   async previewRetention() {
     return []

@@ -21,10 +21,11 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
       },
     },
     async (request, reply) => {
-      if (request.query.check_credentials === 'true') await context.credentials?.check()
+      const checked = request.query.check_credentials === 'true' ? context.credentials : undefined
+      await checked?.check()
       const reasons = context.health.notReadyReasons()
       if (reasons.length > 0) reply.status(503).header('retry-after', '1')
-      const warnings = context.health.warnings?.() ?? []
+      const warnings = [context.health.warnings?.() ?? [], checked?.warning() ?? []].flat()
       const status = reasons.length === 0 ? 'ready' : 'not ready'
       return reply.header('x-lockstep-version', context.version).send({
         status,

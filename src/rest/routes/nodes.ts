@@ -29,9 +29,11 @@ export function nodeRoutes(app: RestApp, context: RestContext): void {
         checksCredentials && credentials?.check(),
       ])
       const data = nodes.map(node => {
-        const credentialsError = node.nodeId === credentials?.nodeId ? credentials.error() : node.credentialsError
-        if (credentialsError === undefined) return nodeData(base, node)
-        const healthMessage = [credentialsError, node.healthMessage ?? []].flat().join('; ')
+        const own = node.nodeId === credentials?.nodeId ? credentials : undefined
+        const credentialsError = own ? own.error() : node.credentialsError
+        const problem = credentialsError ?? (checksCredentials ? own?.warning() : undefined)
+        if (problem === undefined) return nodeData(base, node)
+        const healthMessage = [problem, node.healthMessage ?? []].flat().join('; ')
         return nodeData(base, { ...node, health: 'UNHEALTHY', healthMessage, credentialsError })
       })
       return listOf('KafkaNodeDataList', `${base}/nodes`, data) satisfies NodeDataList

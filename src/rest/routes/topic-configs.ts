@@ -158,7 +158,7 @@ function singleRoutes(app: RestApp, context: RestContext): void {
   )
 }
 
-/** The link engine keeps a fenced mirror's own retention. Both parts of a request are validated before either changes. */
+/** The link engine keeps a mirror's own retention. Both parts of a request are validated before either changes. */
 async function alterConfigs(
   context: RestContext,
   topic: string,
@@ -166,7 +166,7 @@ async function alterConfigs(
   options: { validateOnly: boolean },
 ): Promise<void> {
   const { engine, cluster } = context
-  const keys = engine.fencedRetentionKeys(topic)
+  const keys = engine.ownRetentionKeys(topic)
   const others = changes.filter(({ name }) => !keys.includes(name))
   if (others.length === changes.length) return await cluster.alterTopicConfigs(topic, changes, options)
   const own = changes.filter(({ name }) => keys.includes(name))

@@ -15,7 +15,7 @@ export const CutoverBody = Type.Object(
     block_writes: Type.Optional(Type.Boolean()),
     /** The source's allow.everyone.if.no.acl.found. Required to block a topic that has no ACL. */
     source_allows_everyone: Type.Optional(Type.Boolean()),
-    /** Proceeds although clients that need no ACL at the source will be denied access at the destination. */
+    /** Proceeds although active clients will be denied access at the destination. */
     allow_lockout: Type.Optional(Type.Boolean()),
     /** Warnings also make the link not ready. */
     strict: Type.Optional(Type.Boolean()),

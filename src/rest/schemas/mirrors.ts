@@ -99,6 +99,8 @@ export const MirrorData = item('KafkaMirrorData', {
       retention_ms: Type.Number(),
       retention_bytes: Type.Number(),
       keeps_source_records: Type.Boolean(),
+      /** The retention configs that the operator has set on the mirror. */
+      own_configs: Type.Array(Type.String()),
       description: Type.String(),
     }),
   ),

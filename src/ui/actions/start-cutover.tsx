@@ -110,7 +110,7 @@ function Options({ draft, change }: OptionsProps) {
       />
       <div class="stack tight whole">
         {flag('strict', 'Treat warnings as failures')}
-        {flag('allowLockout', 'Proceed although clients that need no ACL at the source lose their access')}
+        {flag('allowLockout', 'Proceed although active clients lose their access')}
         {flag('blockWrites', 'Block producers at the source with a DENY ACL')}
       </div>
       {draft.blockWrites ? (

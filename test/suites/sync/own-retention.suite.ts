@@ -1,5 +1,5 @@
 /** Links that do not sync both retention configs. Each topic has 900 records of a month ago, and 100 new ones. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +17,11 @@ import { writeSecretKey } from '../../support/security/secret-key-file.ts'
 
 const DAY_MS = 86_400_000
 const WAIT = { timeoutMs: 90_000, intervalMs: 500 }
-const TOPICS = ['a.unset', 'a.archive', 'a.short', 'b.year', 'c.copied']
+const TOPICS = ['a.unset', 'a.archive', 'a.short', 'b.year', 'c.copied', 'c.same']
+const AT_SOURCE: Record<string, Record<string, string>> = {
+  'c.copied': { 'retention.ms': String(DAY_MS) },
+  'c.same': { 'retention.ms': String(365 * DAY_MS), 'retention.bytes': '5000' },
+}
 
 async function startNode(opened: Opened, mode: string) {
   const properties = { 'log.retention.check.interval.ms': '1000' }
@@ -52,7 +56,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
       const logOf = async (topic: string) => (await here.describe(topic)).partitions[0]
       const starts = () => Promise.all(TOPICS.map(async topic => (await logOf(topic))?.logStart))
       for (const topic of TOPICS)
-        await there.createTopic(topic, { configs: { 'retention.ms': topic === 'c.copied' ? String(DAY_MS) : '-1' } })
+        await there.createTopic(topic, { configs: AT_SOURCE[topic] ?? { 'retention.ms': '-1' } })
       for (const link of 'abc')
         await run(
           `link create ${link} --source-bootstrap-server ${source.bootstrap} --topics ${link}.*`.concat(
@@ -61,7 +65,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
               : ` --config topic.config.sync.include=${link === 'a' ? 'segment.ms' : 'retention.bytes'}`,
           ),
         )
-      await eventually(() => run('mirror describe c.copied --link c'), WAIT)
+      for (const topic of Object.keys(AT_SOURCE)) await eventually(() => run(`mirror describe ${topic} --link c`), WAIT)
       await run('link update c --config topic.config.sync.include=segment.ms')
       await there.alterConfigs('c.copied', { 'retention.ms': '-1' })
       for (const topic of TOPICS) {
@@ -70,7 +74,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
         await there.produce(topic, { generate: { count: 100 } })
         await eventually(async () => equal((await logOf(topic))?.highWatermark, 1000), WAIT)
       }
-      for (const topic of ['a.archive', 'b.year']) {
+      for (const topic of ['a.archive', 'b.year', 'c.same']) {
         equal(await run(`mirror update ${topic} --config retention.ms=${365 * DAY_MS}`), `Updated topic "${topic}". `)
         await there.deleteRecords(topic, { 0: 900 })
       }
@@ -99,11 +103,19 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
       await eventually(async () => ok((await starts())[2]), WAIT)
       const report = await run('cutover --link a --dry-run --pattern .*')
       match(report, /Only the source has up to 900 records/)
-      deepEqual(await starts(), [0, 0, 900, 0, 0])
+      deepEqual(await starts(), [0, 0, 900, 0, 0, 0])
+      doesNotMatch(await run('export --link c'), /86400000|retention.bytes/)
+      await run('mirror promote c.same --link c --force --wait')
+      await eventually(async () => {
+        const { configs } = await here.describe('c.same')
+        deepEqual([configs['retention.ms'], configs['retention.bytes']], [String(365 * DAY_MS), '-1'])
+      }, WAIT)
+      await run('mirror update a.short --reset retention.ms')
+      await run('mirror promote a.short --link a --dry-run')
 
       await run('mirror promote a.unset --link a --force --wait')
       await eventually(async () => equal((await here.describe('a.unset')).configs['retention.ms'], '-1'), WAIT)
       match(await run(`apply -f ${file} --allow-delete`), /deletes about 900 records of mirror "a.archive"/)
-      await eventually(async () => deepEqual(await starts(), [0, 900, 900, 0, 0]), WAIT)
+      await eventually(async () => deepEqual(await starts(), [0, 900, 900, 0, 0, 0]), WAIT)
     })
 })

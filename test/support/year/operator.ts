@@ -2,7 +2,7 @@
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Company } from './company.ts'
-import { type Acknowledged, acknowledgedNow, judgePrimary } from './oracle.ts'
+import { type Acknowledged, acknowledgedNow, committedAtPrimary, judgeOffsets, judgePrimary } from './oracle.ts'
 import { LINK } from './region.ts'
 
 interface Finding {
@@ -90,6 +90,7 @@ export async function drillUntilPassed(company: Company): Promise<Drill> {
 
 /** With `drillsTwice`, the pair on which nothing is wrong must pass a second drill too. */
 export async function disaster(company: Company, drillsTwice: boolean): Promise<void> {
+  const committed = await committedAtPrimary(company)
   const passed = await drillUntilPassed(company)
   const again = drillsTwice && passed.result === 'PASSED' ? await drill(company) : passed
   if (again.result !== passed.result) company.violate(`a sound pair has not passed: ${textOf(again)}`)
@@ -98,6 +99,7 @@ export async function disaster(company: Company, drillsTwice: boolean): Promise<
   await Promise.all(applications.map(application => application.collect('kill')))
   options.log(await standby.run(`mirror failover ${ALL}`).then(() => `failed over to the ${standby.name}`))
   company.swap()
+  await judgeOffsets(company, committed, { isExact: false })
   await judgePrimary(company, passed.promised, passed.reportedLoss)
 }
 
@@ -112,7 +114,9 @@ export async function switchOver(company: Company): Promise<void> {
   await drillUntilPassed(company)
   await Promise.all(company.applications.map(application => application.collect('stop')))
   const promised = await acknowledgedNow(company)
+  const committed = await committedAtPrimary(company)
   await company.standby.run(`mirror reverse-and-start ${ALL} --together`)
   company.swap()
+  await judgeOffsets(company, committed, { isExact: true })
   await judgePrimary(company, promised, 0)
 }

@@ -11,6 +11,33 @@ export async function acknowledgedNow({ applications }: Company): Promise<Acknow
   return new Map(applications.map(application => [application, [...application.acknowledged.keys()]]))
 }
 
+/** By group and partition. */
+export async function committedAtPrimary({ applications, primary }: Company): Promise<Map<string, number>> {
+  const committed = new Map<string, number>()
+  for (const { name } of applications) {
+    const offsets = await primary.admin.call<Record<string, [number] | null>>('admin-groups', {
+      op: 'offsets',
+      group: name,
+    })
+    for (const [partition, offset] of Object.entries(offsets))
+      if (offset) committed.set(`${name} in ${partition}`, offset[0])
+  }
+  return committed
+}
+
+/** An application without offsets would skip nothing, but repeat everything. Only a disaster may change an offset. */
+export async function judgeOffsets(
+  company: Company,
+  before: ReadonlyMap<string, number>,
+  { isExact }: { isExact: boolean },
+): Promise<void> {
+  const after = await committedAtPrimary(company)
+  for (const [place, was] of before) {
+    const is = after.get(place)
+    if (is === undefined || (isExact && is !== was)) company.violate(`the offset of ${place} was ${was}, and is ${is}`)
+  }
+}
+
 /** The offset of each value. */
 async function contentsOf({ admin }: Region, topic: string): Promise<Map<string, number>> {
   const partitions = await admin.consume(topic, { content: true, isolation: 'read_committed' })

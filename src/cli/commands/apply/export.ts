@@ -24,7 +24,7 @@ async function exportLink({ admin, terminal }: CommandContext, link: LinkData): 
   const running = all.filter(mirror => !/^(PENDING|STOPPED)/.test(mirror.mirror_status))
   const mirrors: (string | object)[] = []
   await forEachBounded([...running.entries()], CONCURRENT_REQUESTS, async ([index, mirror]) => {
-    const overrides = Object.entries(await topicOverrides(admin, mirror.mirror_topic_name))
+    const overrides = Object.entries(await topicOverrides(admin, mirror))
     const own = overrides.filter(([key]) => !definition.synced_topic_configs.includes(key))
     const configs = own.length > 0 ? Object.fromEntries(own) : undefined
     const state = mirror.mirror_status === 'PAUSED' ? 'paused' : undefined

@@ -10,6 +10,7 @@ import {
 import { linkPath, topicPath } from '../../../admin/resource-paths.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
 import { forEachBounded } from '../../../core/bounded-work.ts'
+import { byteText } from '../../../core/byte-text.ts'
 import { listed } from '../../../core/listed.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
 import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
@@ -293,7 +294,7 @@ async function planMirror(
   if (keepsMirroring(declared)) {
     if (mirror?.mirror_status === 'FAILED') plan.failures.push(`Mirror "${topic}" is FAILED: ${mirror.reason}`)
     if (mirror?.mirror_status === 'ACTIVE' && mirror.reason) plan.warnings.push(`Mirror "${topic}": ${mirror.reason}`)
-    const configs = await topicConfigChanges(planning.admin, topic, declared.configs)
+    const configs = await topicConfigChanges(planning.admin, { mirror_topic_name: topic, ...mirror }, declared.configs)
     // The node refuses a synced config until the link's update has ended its sync.
     const settable = configs.filter(({ name }) => !existing?.definition.synced_topic_configs.includes(name))
     if (settable.length > 0) await planning.admin.alterTopicConfigs(topic, updatesOf(settable), { validateOnly: true })
@@ -302,7 +303,11 @@ async function planMirror(
   add(step)
 }
 
-async function topicConfigChanges(admin: AdminClient, topic: string, wanted: Configs): Promise<ConfigChange[]> {
+async function topicConfigChanges(
+  admin: AdminClient,
+  mirror: ConfiguredMirror,
+  wanted: Configs,
+): Promise<ConfigChange[]> {
   if (Object.keys(wanted).length === 0) return []
   // The node may describe 0.50 as 0.5, and TRUE as true.
   const canonical = (text: string | null): string | undefined =>
@@ -310,7 +315,7 @@ async function topicConfigChanges(admin: AdminClient, topic: string, wanted: Con
       ?.toLowerCase()
       .replace(/\s*,\s*/g, ',')
       .replace(/^\d*\.\d*$/, decimal => String(Number(decimal)))
-  return difference(await topicOverrides(admin, topic), wanted).filter(
+  return difference(await topicOverrides(admin, mirror), wanted).filter(
     ({ from, to }) => to !== null && canonical(from) !== canonical(to),
   )
 }
@@ -350,6 +355,8 @@ async function validateAction(
 
 export function noteRows(plan: LinkPlan, action: StateAction, rows: readonly AlterRow[]): void {
   plan.warnings.push(...rows.flatMap(row => withoutSetWarnings(row).warnings))
+  for (const { mirror_topic_name: topic, retention_bytes_at_risk: bytes } of rows)
+    if (bytes) plan.warnings.push(`Once "${topic}" has stopped, its retention deletes ${byteText(bytes)} of old data.`)
   if (action === 'failover') plan.setOutcomes = setOutcomes(rows, Date.now()).map(({ full }) => full)
 }
 
@@ -408,8 +415,15 @@ export const otherClusterOf = (link: LinkData): string | undefined =>
 export const describeDefinition = (admin: AdminClient, link: string): Promise<LinkDefinitionData> =>
   admin.rest.get(`${linkPath(link)}/definition`)
 
-export async function topicOverrides(admin: AdminClient, topic: string): Promise<Configs> {
+type ConfiguredMirror = Pick<MirrorData, 'mirror_topic_name' | 'retention'>
+
+/** It omits a retention that the operator did not set, because declaring it changes what the mirror deletes. */
+export async function topicOverrides(
+  admin: AdminClient,
+  { mirror_topic_name: topic, retention }: ConfiguredMirror,
+): Promise<Configs> {
   const { data } = await admin.rest.get<TopicConfigDataList>(`${topicPath(topic)}/configs`)
-  const overrides = data.filter(({ source }) => source === 'DYNAMIC_TOPIC_CONFIG')
+  const copied: string[] = RETENTION_KEYS.filter(key => retention && !retention.own_configs.includes(key))
+  const overrides = data.filter(({ name, source }) => source === 'DYNAMIC_TOPIC_CONFIG' && !copied.includes(name))
   return Object.fromEntries(overrides.map(({ name, value }) => [name, value ?? '']))
 }

@@ -76,7 +76,7 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
     )
   const healthy = mirrors.filter(({ health }) => health === 'HEALTHY').length
   return {
-    summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${counted(nodes.length, 'node')}`,
+    summary: `${healthy} of ${counted(mirrors.length, 'mirror')} healthy, on ${ofNodes.length > 0 ? `${nodes.length - ofNodes.length} of ` : ''}${counted(nodes.length, 'node')}`,
     findings: [...ofMirrors, ...ofLink, ...ofNodes],
   }
 }
@@ -149,6 +149,10 @@ export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[]
             mode === 'CLIENT' && each.code === 'STATE_NOT_REWOUND' ? { ...each, status: 'INFO' } : each,
         ),
     ],
+    notTested:
+      mode === 'CLIENT' && rows.some(row => row.warning_codes?.includes('STATE_NOT_REWOUND'))
+        ? ['The state of Kafka Streams applications is not rewound, so they may lack output after a disaster.']
+        : [],
   }
 }
 

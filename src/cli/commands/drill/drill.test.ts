@@ -208,3 +208,8 @@ test("Connect's status topic must exist at the standby, although it is not mirro
     [['CONNECT_STATUS', ['connect-status']]],
   )
 })
+
+test('a topic that was just created gets its mirror before it is judged', async () => {
+  const lists = [[{ ...HEALTHY.sourceTopic, mirrored: false, reason: 'PENDING' }], [HEALTHY.sourceTopic]]
+  equal((await drillWith({}, { listSourceTopics: async () => lists.shift() })).result, 'PASSED')
+})

@@ -97,12 +97,14 @@ export async function runDrill(request: DrillRequest): Promise<{ report: DrillRe
 async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes: Outcomes }> {
   const { admin, link: name, progress } = request
   const before = await admin.describeLink(name, { includeTasks: true })
+  // The source topics are listed before the mirrors, so that a topic which gets its mirror meanwhile escapes no check.
+  const ofTopics = await checkTopics(request).catch(error =>
+    unknown("The source's topics were not listed", messageOf(error)),
+  )
   progress('Running the dry run of a failover')
   const previewed = dryRunOf(request, before)
-  // The source topics are listed before the mirrors, so that a topic which gets its mirror meanwhile escapes no check.
-  const [{ data: nodes }, ofTopics] = await Promise.all([
+  const [{ data: nodes }] = await Promise.all([
     admin.rest.get<NodeDataList>('/nodes', { query: { check_credentials: true } }),
-    checkTopics(request).catch(error => unknown("The source's topics were not listed", messageOf(error))),
     previewed.catch(() => {}),
   ])
   const link = await admin.describeLink(name, { includeTasks: true })
@@ -178,8 +180,23 @@ async function rehearse(request: DrillRequest, link: LinkData, mirrors: readonly
   return { times: canary?.times ?? null, outcomes }
 }
 
-async function checkTopics({ admin, link }: DrillRequest): Promise<Outcome> {
-  const all = await admin.listSourceTopics(link)
+/** A topic that was just created must not fail the drill, so the link gets a moment to mirror it. */
+async function sourceTopicsOf({ admin, link, signal }: DrillRequest): Promise<SourceTopicData[]> {
+  for (let attempt = 1; ; attempt++) {
+    const all = await admin.listSourceTopics(link)
+    if (attempt === ATTEMPTS_MAX || all.every(({ reason }) => reason !== 'PENDING')) return all
+    const isStarted = await admin.rest.post(`${linkPath(link)}/tasks/AutoCreateMirror:run`).then(
+      () => true,
+      () => false,
+    )
+    if (!isStarted) return all
+    await delay(RETRY_MS, undefined, { signal })
+  }
+}
+
+async function checkTopics(request: DrillRequest): Promise<Outcome> {
+  const { admin, link } = request
+  const all = await sourceTopicsOf(request)
   const unmirrored = all.filter(
     ({ mirrored, reason, mirroring_ended: hasEnded }) =>
       hasEnded || !(mirrored || NEED_NO_MIRROR.includes(reason ?? '')),

@@ -13,7 +13,7 @@ export async function requireJoinedNode(context: CommandContext, text: string, c
   const nodes = await readNodes(context)
   const node = nodes.find(({ node_id }) => node_id === id)
   // The server refuses the command for a node that it lists.
-  if (!node && nodes.some(({ mode }) => mode === 'CLIENT'))
+  if (!node && command === 'drain' && nodes.some(({ mode }) => mode === 'CLIENT'))
     throw new Error(
       `there is no node ${id}. \`node ${command}\` is not possible in client mode, because the other nodes take over ` +
         'from one that has stopped or is cut off. To remove one that runs, stop the node with SIGTERM',

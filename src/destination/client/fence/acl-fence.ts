@@ -159,7 +159,7 @@ export class AclFence {
       .find(acl => deniesWrite(acl) && (acl.principal === EVERYONE || own.has(acl.principal)) && !isReplaced(acl))
     if (deny && isFenceDeny(deny) && this.#denied.get(topic)?.includes(deny.principal))
       return (
-        `the write fence stops ${deny.principal}, because the link coordinator runs as another principal. ` +
+        `the write fence stops ${deny.principal} while the link coordinator runs as another principal. ` +
         'Restart the other nodes with the same user, and they correct the fence'
       )
     return (

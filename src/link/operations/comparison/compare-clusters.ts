@@ -15,14 +15,13 @@ import { coded, type Warning } from '../../../core/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
-import type { LinkConfigs } from '../../config/link-configs.ts'
-import { decidingFilters, parseNameFilters } from '../../config/name-filters.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
 import { accessFindings } from './read-access.ts'
 import { type GroupConfigsQuery, readGroupConfigs } from './read-group-configs.ts'
+import { leftoverGroups, unselectedGroups } from './unmatched-groups.ts'
 
 export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 
@@ -109,25 +108,9 @@ async function readAndCompareGroups(context: ComparisonContext, compared: Compar
   return [
     ...(await groupFindings(context, compared, read)),
     ...unknown,
+    ...(read.problem ? [] : await leftoverGroups({ ...context, configs }, compared, read)),
     ...(compared.isStandby ? unselectedGroups(configs, read) : []),
   ]
-}
-
-/** An EXCLUDE filter shows that the operator has decided about the group. */
-function unselectedGroups(configs: LinkConfigs, { groups }: ReadingGroups): Finding[] {
-  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
-  const ids = groups.flatMap(({ groupId, isSynced }) => (isSynced ? [] : groupId)).sort()
-  const statusOf = (id: string): Finding['status'] =>
-    Object.values(decidingFilters(filters, id)).some(Boolean) ? 'INFO' : 'WARNING'
-  const remedy = ' Name them in --groups or --exclude-groups of lockstep link update.'
-  return [...Map.groupBy(ids, statusOf)].map(([status, some]) => ({
-    ...finding(
-      status,
-      'groups',
-      `These groups read mirrored topics, but would have no offsets after a failover: ${listed(some)}.${status === 'INFO' ? '' : remedy}`,
-    ),
-    code: 'GROUPS_NOT_SELECTED',
-  }))
 }
 
 /** The link's open connections keep working after its credentials have become invalid. */

@@ -149,12 +149,17 @@ function checkLink({ view, mirrorViews, coming }: CheckedLink): Finding[] {
     return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
   const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
   const tasks = view.tasks.filter(({ name }) => name !== 'SchemaSync')
-  return tasks.flatMap(({ name, errors }) =>
+  const refusals = view.health.reasons.filter(({ code }) => code === 'CREDENTIALS_REFUSED')
+  const ofTasks = tasks.flatMap(({ name, errors }) =>
     errors.map(({ code, message, topic = '' }) => {
       const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !otherTopics.has(topic)
       return finding(blocksPromote ? 'FAILED' : 'WARNING', name, message)
     }),
   )
+  return [
+    ...refusals.map(({ message }) => finding('WARNING', view.name, `The promote may not finish: ${message}.`)),
+    ...ofTasks,
+  ]
 }
 
 async function checkMirrors(link: CheckedLink, preview: readonly AlterMirrorRow[]): Promise<Finding[]> {

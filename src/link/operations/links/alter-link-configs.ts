@@ -1,7 +1,6 @@
 /** Changes the properties of a running link, and applies them to its connections and mirrors at once. */
 
 import { mapAll } from '../../../core/bounded-work.ts'
-import { messageOf } from '../../../core/errors.ts'
 import { coded } from '../../../core/warnings.ts'
 import type { AlterLinkOptions, AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -14,7 +13,7 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { type AcceptingContext, acceptLogStarts } from '../mirrors/accept-log-starts.ts'
+import { type AcceptingContext, acceptOwnRetention } from '../mirrors/accept-log-starts.ts'
 import { deletionWarnings } from '../mirrors/retention-change.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
@@ -53,7 +52,7 @@ export async function alterLinkConfigs(
     const keepsSourceRecords = (record: MirrorRecord): boolean =>
       context.topicConfigs.retentionOf(record).keepsSourceRecords
     const limited = mirrors.filter(record => !keepsSourceRecords(record))
-    await mapAll(mirrors, record => recordCopiedRetention(context, record, synced))
+    await mapAll(mirrors, record => context.topicConfigs.recordCopiedRetention(record, { synced }))
     const updated = await context.linkChanges.update(link.linkId, current => {
       altered = decide(current)
       return isSame(current.configs, altered.configs.overrides)
@@ -80,33 +79,6 @@ export async function alterLinkConfigs(
     ],
     cleared: altered.cleared,
   }
-}
-
-/** Must precede the link's change. Afterwards, a value of the source would pass for a limit that the operator has set. */
-async function recordCopiedRetention(
-  { topicConfigs, changes }: Pick<OperationContext, 'topicConfigs' | 'changes'>,
-  record: MirrorRecord,
-  synced: ReadonlySet<string>,
-): Promise<void> {
-  const copiedRetention = topicConfigs.copiedRetention(record, synced)
-  if (!isSame(copiedRetention, record.copiedRetention ?? new Map()))
-    await changes.update(record, now => ({ ...now, copiedRetention }))
-}
-
-/** What the mirrors' own retention has deleted stays the operator's choice when the link syncs retention again. */
-async function acceptOwnRetention(
-  context: PlannedLinkContext & AcceptingContext,
-  mirrors: readonly MirrorRecord[],
-): Promise<void> {
-  await mapAll(mirrors, record =>
-    acceptLogStarts(context, record, { reason: "the mirror's own retention has ended" }).catch(error =>
-      // The health then reports the records, with the remedy.
-      context.logger.warn('the log start offsets were not recorded', {
-        topic: record.mirrorTopic,
-        error: messageOf(error),
-      }),
-    ),
-  )
 }
 
 function decided(

@@ -1,5 +1,6 @@
 /** Makes a mirror's log start offsets its start offsets, so that the records below them do not count as missing. */
 import { mapAll } from '../../../core/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { MirrorLogState } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -32,4 +33,20 @@ export async function acceptLogStarts(
     const startOffsets = now.startOffsets.map((offset, partition) => Math.max(offset, starts.get(partition) ?? 0))
     return withHistory({ ...now, startOffsets }, { event: 'start-offsets-raised', reason, timeMs: clock.nowMs() })
   })
+}
+
+/** What the mirrors' own retention has deleted stays the operator's choice when that retention ends. */
+export async function acceptOwnRetention(
+  context: AcceptingContext & Pick<OperationContext, 'logger'>,
+  mirrors: readonly MirrorRecord[],
+): Promise<void> {
+  await mapAll(mirrors, record =>
+    acceptLogStarts(context, record, { reason: "the mirror's own retention has ended" }).catch(error =>
+      // The health then reports the records, with the remedy.
+      context.logger.warn('the log start offsets were not recorded', {
+        topic: record.mirrorTopic,
+        error: messageOf(error),
+      }),
+    ),
+  )
 }

@@ -295,6 +295,7 @@ async function bind(
     startOffsets: creation.startOffsets,
     ...entryState('create', { reason, timeMs }),
     trueConfigs: context.topicConfigs.kept(creation.configs, fence),
+    ...(!context.topicConfigs.syncsRetention(creation) && { copiedRetention: new Map() }),
     ...(fence !== 'standard' && { fence }),
     ...(operatorAcls.length > 0 && { operatorAcls }),
   }

@@ -1,6 +1,6 @@
 /**
- * Changes the retention of a mirror whose link does not sync it, in a cluster where the write fence overrides retention.
- * Only the mirror's record holds these values until the topic is released. REST's routes of topic configs call it.
+ * Changes the retention of a mirror whose link does not sync it. Where the write fence overrides retention,
+ * only the mirror's record holds these values until the topic is released. REST's routes of topic configs call it.
  */
 import { messageOf } from '../../../core/errors.ts'
 import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
@@ -11,8 +11,9 @@ import { isFenced, isReleased } from '../../state/fenced-mirror.ts'
 import { withConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
+import { acceptOwnRetention } from './accept-log-starts.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'clock'>
+type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'clock' | 'logger' | 'topicConfigs'>
 
 const LONG_MAX = 2n ** 63n - 1n
 
@@ -26,9 +27,15 @@ function settledMirror({ desired, destination }: Context, topic: string): Mirror
   return record && !isReleased(destination.fence, record) ? record : undefined
 }
 
-/** Includes the keys that the link syncs. Only the link coordinator knows for sure whether it still does. */
-export const fencedRetentionKeys = (context: Context, topic: string): string[] =>
-  RETENTION_KEYS.filter(key => context.destination.fence?.overriddenConfigs.has(key) && settledMirror(context, topic))
+/** Behind a fence, it includes the keys that the link syncs. Only the link coordinator knows whether it still does. */
+export function ownRetentionKeys(context: Context, topic: string): string[] {
+  const record = settledMirror(context, topic)
+  const link = record && context.desired.link(record.linkId)
+  if (!link) return []
+  return RETENTION_KEYS.filter(
+    key => context.destination.fence?.overriddenConfigs.has(key) ?? !copiedTopicConfigsOf(link.configs).has(key),
+  )
+}
 
 /** Null resets a key. */
 export async function alterOwnRetention(
@@ -53,11 +60,18 @@ export async function alterOwnRetention(
   await requireAccepted(context, record, changes)
   if (validateOnly) return
   const reason = [...changes].map(([key, value]) => `${key}=${value ?? '(default)'}`).join(', ')
+  const { topicConfigs, destination } = context
+  const endsLimit =
+    !topicConfigs.retentionOf(record).keepsSourceRecords &&
+    topicConfigs.retentionOf(record, { configs: changes }).keepsSourceRecords
+  if (!destination.fence) await topicConfigs.alter(record.topicId, changes)
   await context.changes.update(record, now => {
     requireOwn()
-    const changed = withConfigs(now, [...changes])
+    const copiedRetention = topicConfigs.copiedRetention(now, { configs: changes })
+    const changed = { ...withConfigs(now, destination.fence ? [...changes] : []), copiedRetention }
     return withHistory(changed, { event: 'retention-changed', reason, timeMs: context.clock.nowMs() })
   })
+  if (endsLimit) await acceptOwnRetention(context, [record])
 }
 
 /** The destination's policy sees these values only at the release, and would then leave the topic with others. */

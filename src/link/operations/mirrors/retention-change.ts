@@ -19,7 +19,7 @@ export type RetentionChangeContext = Pick<
 
 const COUNT_MS = 10_000
 
-/** One warning if the mirror would lose records, or if that is unknown. Never rejects. */
+/** One warning if the mirror would lose records or its own limit, or if that is unknown. Never rejects. */
 export async function deletionWarnings(
   context: RetentionChangeContext,
   record: MirrorRecord,
@@ -36,6 +36,11 @@ export async function deletionWarnings(
     const count = then.reduce((sum, each, partition) => sum + Math.max(0, each - (now[partition] ?? 0)), 0)
     return count > 0 && `about ${counted(count, 'record')}`
   }).catch(error => `an unknown number of records (${messageOf(error)})`)
+  if (!amount && before.origin === 'MIRROR' && after.origin === 'SOURCE')
+    return coded(
+      'LINK_CHECK',
+      `The change ends the own retention of mirror "${record.mirrorTopic}". ${retentionText(after)}`,
+    )
   return coded(
     'RECORDS_DELETED',
     amount && `The new retention deletes ${amount} of mirror "${record.mirrorTopic}". ${retentionText(after)}`,

@@ -72,7 +72,7 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
     const isUnlimited = config?.value === '-1' && (config.overridden || !destination.needsOverride(key, '-1'))
     if (isUnknown || (config && !isUnlimited)) overrides.set(key, '-1')
   }
-  if (overrides.size > 0) await topicConfigs.alter(record.topicId, overrides)
+  if (overrides.size > 0) await topicConfigs.raiseRetention(record, overrides)
 }
 
 /** For a repeated stop. If an earlier attempt has released the topic, the fence no longer changes its configs. */

@@ -34,6 +34,8 @@ export interface WrittenOffset {
   readonly previousOffset: number
   /** Absent if the offset was adopted, or the source no longer has one. */
   readonly source?: StoredCommit | undefined
+  /** Set if the source has had an offset in this partition, so that its absence there is a deletion. */
+  readonly wasAtSource?: true
   /** The commits before `source` that a recovery point may need, oldest first. */
   readonly earlier?: readonly DatedCommit[] | undefined
 }
@@ -75,6 +77,7 @@ const table = message({
             earlier: array(struct({ offset: long(), metadata: string({ nullable: '0+' }), sinceMs: long() }), {
               tag: 1,
             }),
+            wasAtSource: bool({ tag: 2 }),
           }),
         ),
       }),
@@ -93,10 +96,11 @@ const withoutAbsent = ({ validTo, ...source }: StoredCommit): StoredCommit =>
 /** Throws DecodeError. */
 export function decodeGroupOffsets(body: Buffer, key: { linkId: Uuid; group: string }): GroupOffsetsRecord {
   const written = table.decode(body, groupOffsetsVersion).topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ source, earlier, ...offset }) => ({
+    partitions.map(({ source, earlier, wasAtSource, ...offset }) => ({
       topic,
       ...offset,
       ...(source && { source: withoutAbsent(source) }),
+      ...(wasAtSource && { wasAtSource }),
       ...(earlier.length > 0 && { earlier }),
     })),
   )

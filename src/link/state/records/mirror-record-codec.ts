@@ -120,7 +120,7 @@ const table = message({
     rebatchedEnds: list(float64, { tag: 7 }),
     serial: optionalLong({ tag: 8 }),
     cutEnding: optional(cutEndingFields, { tag: 9 }),
-    copiedRetention: array(struct({ key: string(), value: string() }), { tag: 10 }),
+    copiedRetention: optional(struct({ configs: array(struct({ key: string(), value: string() })) }), { tag: 10 }),
   },
 })
 
@@ -132,7 +132,9 @@ export function encodeMirrorRecord({ stopping, convertedMs, ...record }: MirrorR
     stoppingKeepsRetention: stopping?.keepsRetention,
     handOver: stopping?.handOver,
     recovery: stopping?.recovery,
-    copiedRetention: [...(record.copiedRetention ?? [])].map(([key, value]) => ({ key, value })),
+    copiedRetention: record.copiedRetention && {
+      configs: [...record.copiedRetention].map(([key, value]) => ({ key, value })),
+    },
     convertedMs: convertedMs === undefined ? [] : [BigInt(convertedMs)],
   }
   return table.encode(value, mirrorRecordVersion)
@@ -195,8 +197,8 @@ export function decodeMirrorRecord(
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
     ...(cutEnding && { cutEnding }),
-    ...(copiedRetention.length > 0 && {
-      copiedRetention: new Map(copiedRetention.map(({ key, value }) => [key, value])),
+    ...(copiedRetention && {
+      copiedRetention: new Map(copiedRetention.configs.map(({ key, value }) => [key, value])),
     }),
     ...(serial !== undefined && { serial }),
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),

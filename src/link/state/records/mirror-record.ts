@@ -203,7 +203,10 @@ export interface MirrorRecord {
    * retention, if that equaled the source's and so needed no override.
    */
   readonly trueConfigs: ReadonlyMap<string, string>
-  /** The retention overrides that the link had written when it stopped syncing them. The operator did not choose them. */
+  /**
+   * The retention overrides that the operator did not set on the mirror, such as those that the link once synced. Absent
+   * while the link syncs both, and until the first config sync of a former primary or of a mirror from before 0.6.0.
+   */
   readonly copiedRetention?: ReadonlyMap<string, string>
   /** The `FenceKind` of an external write fence. Absent for the standard one, and once the mirror has stopped. */
   readonly fence?: 'changing' | 'forwarding'

@@ -13,16 +13,16 @@ import { groupOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../group-waves.ts'
 import type { GroupsToSyncParts } from './groups-to-sync.ts'
 import { placeText } from './plan-group.ts'
-import { isSyncedBack, isSyncedByPeer } from './standby-commits.ts'
+import { isSyncedBack } from './standby-commits.ts'
 import type { SyncedTopics } from './synced-topics.ts'
 import type { WriteGroupParts } from './write-group.ts'
 
 type Parts = WriteGroupParts & GroupsToSyncParts
 
-/** Kafka returns this offset for a partition without a commit. Committing it needs no DELETE on the group. */
+/** Kafka returns this offset for a partition without a commit. Writing it deletes the offset. */
 const NO_OFFSET = -1
 
-/** By group, the offsets that the link owns without a commit of the source behind them. */
+/** By group, the offsets that the link owns, and that the source has had before. */
 export function unbackedOffsets(parts: Parts, topics: SyncedTopics): Map<string, WrittenOffset[]> {
   const { desired, linkId, groupPrefix, filtersNow } = parts
   const found = new Map<string, WrittenOffset[]>()
@@ -31,13 +31,9 @@ export function unbackedOffsets(parts: Parts, topics: SyncedTopics): Map<string,
     if (!group.startsWith(groupPrefix)) continue
     const offsets = desired
       .groupOffsets(linkId, group)
-      .filter(own => !own.source && topics.isSynced(own.topic, own.partition))
+      .filter(own => own.wasAtSource && !own.source && topics.isSynced(own.topic, own.partition))
     if (offsets.length === 0 || !isSelectedFor(filtersNow(), group.slice(groupPrefix.length), 'LOCAL_MIRROR')) continue
-    const sides = parts.sides()
-    // A former primary has the only offsets of a group that the peer did not sync before the switch.
-    const hasSwitched = offsets.some(({ topic }) => sides.topic(topic)?.hasSwitched)
-    if (hasSwitched && !isSyncedByPeer(sides, group, 'LOCAL_MIRROR')) continue
-    if (!isSyncedBack(sides, group)) found.set(group, offsets)
+    if (!isSyncedBack(parts.sides(), group)) found.set(group, offsets)
   }
   return found
 }

@@ -142,7 +142,9 @@ function release(parts: GroupOffsetsParts, group: string, rows: readonly GroupOf
     const before = desired.groupOffsets(linkId, group)
     if (before.some(own => own.source && places.has(placeText(own)))) {
       const written = before.map(own =>
-        places.has(placeText(own)) ? { ...own, source: undefined, earlier: undefined } : own,
+        own.source && places.has(placeText(own))
+          ? { ...own, source: undefined, earlier: undefined, wasAtSource: true as const }
+          : own,
       )
       await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written })])
     }

@@ -11,14 +11,16 @@ import type { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import { isBeingRepaired } from '../../mirror/partition/foreign-records.ts'
 import type { GroupOffset } from '../../ports/index.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from './group-kinds.ts'
+import { isSyncedByPeer } from './standby-commits.ts'
 
 export interface SettledParts
   extends Pick<EngineParts, 'destination' | 'admin' | 'desired' | 'incidents' | 'linkChanges' | 'logger' | 'clock'> {
-  runtime(linkId: Uuid): { readonly configs: LinkConfigs } | undefined
+  runtime(linkId: Uuid): { readonly configs: LinkConfigs; sides(): PrimarySides } | undefined
 }
 
 /** The most groups that a state reason names. */
@@ -37,11 +39,13 @@ export async function settleGroups(context: SettledParts, records: readonly Mirr
   const mirrors = new Map(records.map(record => [record.mirrorTopic, record]))
   const unsettled = new Map(records.map(({ mirrorTopic }): [string, string[]] => [mirrorTopic, []]))
   const unread: string[] = []
-  const configs = records[0] && context.runtime(records[0].linkId)?.configs
+  const runtime = records[0] && context.runtime(records[0].linkId)
+  const [configs, sides] = [runtime?.configs, runtime?.sides()]
   const isSynced = configs?.must('consumer.offset.sync.enable') ? syncedGroups(configs) : () => false
   for (const kind of [consumerGroupKind, shareGroupKind])
     await mapAll(await kind.allHere(destination), async group => {
-      const attempt: Attempt = { group, kind, isSynced: isSynced(group), topics: undefined }
+      const isAtPeer = sides !== undefined && isSyncedByPeer(sides, group, 'LOCAL_MIRROR')
+      const attempt: Attempt = { group, kind, isAtPeer, isSynced: isSynced(group), topics: undefined }
       const error = await retryUntil(deadline, () => settleGroup(context, mirrors, attempt)).catch(messageOf)
       if (error === undefined) return
       const { topics } = attempt
@@ -66,6 +70,8 @@ interface Attempt {
   readonly group: string
   readonly kind: GroupKind
   readonly isSynced: boolean
+  /** False if this cluster has the group's only offsets, because the peer has not synced them. */
+  readonly isAtPeer: boolean
   /** The topics that a failure affects. Undefined until the group has been read. */
   topics: readonly string[] | undefined
 }
@@ -95,6 +101,7 @@ async function settleGroup(
       partition,
       offset,
       previousOffset: from,
+      ...(attempt.isAtPeer && { wasAtSource: true as const }),
     }))
     await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: [...others, ...ours] })])
   }

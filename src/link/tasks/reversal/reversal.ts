@@ -12,6 +12,7 @@ import type { TaskName } from '../../api/task-rows.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type PeerProblem, peerOf } from '../../remote/status/peer-link.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { takeoverOf } from '../../state/abilities.ts'
@@ -44,6 +45,7 @@ export interface ReversedLink {
   readonly source: SourceCluster
   readonly status: SourceStatus
   readonly configs: LinkConfigs
+  sides(): PrimarySides
   task(name: TaskName): SyncTask | undefined
 }
 

@@ -14,7 +14,14 @@ export interface TopicConfigsSyncParts {
   readonly destination: Pick<Destination, 'topicById' | 'defaultTopicConfig'>
   readonly topicConfigs: Pick<
     MirrorTopicConfigs,
-    'unknownReason' | 'alter' | 'changesTowards' | 'followed' | 'readForStop' | 'unfollow' | 'updateFence'
+    | 'unknownReason'
+    | 'alter'
+    | 'changesTowards'
+    | 'followed'
+    | 'readForStop'
+    | 'recordCopiedRetention'
+    | 'unfollow'
+    | 'updateFence'
   >
   /** The keys that the link owns on its mirrors now. A late response must not overwrite one that it has given up. */
   readonly owned: () => ReadonlySet<string>
@@ -60,6 +67,7 @@ export async function syncTopicConfigs(
         await follow(parts, record, values)
         if (unsynced.size > 0)
           parts.topicConfigs.readForStop(record.topicId, translateTopicConfigs(configs, unsynced, isKnown).values)
+        if (!record.copiedRetention) await parts.topicConfigs.recordCopiedRetention(record)
       } catch (error) {
         errors.push(taskErrorOf(error, { topic: record.mirrorTopic }))
       }
