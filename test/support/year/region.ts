@@ -59,6 +59,8 @@ export function startKafka(
       'transaction.state.log.replication.factor': replicas,
       'min.insync.replicas': brokers === 1 ? '1' : '2',
       'log.retention.check.interval.ms': '5000',
+      // Without a snapshot, a restarted broker can lose all SCRAM users if one of them was deleted (ScramDelta.apply).
+      'metadata.log.max.snapshot.interval.ms': '10000',
       'controller.quorum.fetch.timeout.ms': '6000',
       'controller.quorum.request.timeout.ms': '6000',
     },
