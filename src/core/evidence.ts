@@ -175,7 +175,7 @@ export function checkReplacement(topic: string, evidence: ReplacementEvidence): 
 
 /** Throws MissingEvidence unless the evidence names every item. */
 export function checkRemoval<Item extends string | Acl>(
-  kind: 'topic' | 'group' | 'subject' | 'file' | 'ACL',
+  kind: 'topic' | 'group' | 'offset' | 'subject' | 'file' | 'ACL',
   items: readonly Item[],
   evidence: RemovalEvidence<Item>,
 ): void {

@@ -100,6 +100,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'sync/acl-sync',
   'sync/auto-create',
   'sync/group-sync',
+  'sync/own-retention',
   'sync/topic-config-values',
   'web-ui/ui-mirrors',
 ]
@@ -143,6 +144,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   },
   'simulation/client-simulation': { without: /same history every time/ },
   'simulation/simulation': { without: /same history every time|virtual month/ },
+  'sync/own-retention': { without: /in joined mode/ },
 }
 
 const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }

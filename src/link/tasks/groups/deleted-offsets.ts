@@ -4,6 +4,7 @@
  */
 
 import { abortable } from '../../../core/abort.ts'
+import { checkRemoval } from '../../../core/evidence.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { GroupOffset } from '../../ports/group-ports.ts'
 import { hasRemotePrimary } from '../../remote/status/primary-sides.ts'
@@ -84,6 +85,8 @@ async function unusedCopies(
   return hasMoved ? [] : here.offsets.filter(offset => places.has(placeText(offset)))
 }
 
+const offsetText = (of: GroupOffset | WrittenOffset): string => `${placeText(of)}=${of.offset}`
+
 async function clear(
   parts: Parts,
   topics: SyncedTopics,
@@ -95,6 +98,8 @@ async function clear(
     topics.isSynced(topic, partition),
   )
   if (copies.length === 0) return
+  const recorded = desired.groupOffsets(linkId, group).filter(own => own.wasAtSource)
+  checkRemoval('offset', copies.map(offsetText), { reason: 'ownership_record', recorded: recorded.map(offsetText) })
   const result = await kind.write(
     admin(),
     group,
@@ -103,7 +108,7 @@ async function clear(
   if (result.kind === 'failed')
     throw new Error(`the deleted offsets of group ${group} cannot be cleared: ${result.message}`)
   if (result.kind !== 'committed') return
-  const offsets = copies.map(copy => `${placeText(copy)}=${copy.offset}`).join(' ')
+  const offsets = copies.map(offsetText).join(' ')
   logger.info('cleared group offsets that the source has deleted', { group, offsets })
   const cleared = new Set(copies.map(placeText))
   const written = desired.groupOffsets(linkId, group).filter(own => !cleared.has(placeText(own)))
