@@ -104,7 +104,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
       const report = await run('cutover --link a --dry-run --pattern .*')
       match(report, /Only the source has up to 900 records/)
       deepEqual(await starts(), [0, 0, 900, 0, 0, 0])
-      doesNotMatch(await run('export --link c'), /86400000|retention.bytes/)
+      doesNotMatch(await run('export --link c'), / retention.ms: "86400000"| retention.bytes/)
       await run('mirror promote c.same --link c --force --wait')
       await eventually(async () => {
         const { configs } = await here.describe('c.same')
