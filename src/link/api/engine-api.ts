@@ -434,7 +434,7 @@ export interface LinkEngine {
     request: CreateMirrorRequest,
     options?: { validateOnly: boolean },
   ): Promise<{ readonly warnings: readonly Warning[] }>
-  /** The retention configs that the topic's fence overrides, and that only `alterOwnRetention` can change. */
+  /** The retention configs of a mirror whose changes must go through `alterOwnRetention`. */
   ownRetentionKeys(topic: string): readonly string[]
   /** Null resets a config. */
   alterOwnRetention(

@@ -152,6 +152,9 @@ export function usersOf(source: EffectiveAccess, resources: readonly UsedResourc
   return users
 }
 
+/** ACLs decide neither for IAM identities nor for unauthenticated super users. */
+export const canProveLockout = ({ usesIam, admitsAnonymous }: AccessFacts): boolean => !usesIam && !admitsAnonymous
+
 export const unknownAccess = (status: Finding['status'], subject: string, message: string): Finding => ({
   ...finding(status, subject, message),
   code: 'ACCESS_UNKNOWN',
@@ -258,10 +261,10 @@ function closing(context: Context, { type, there, here }: Pair, uses: Operations
     const names = listed([...new Set(admitted.map(whoIs))].sort(), 5)
     return closed(isPrepared ? 'INFO' : 'WARNING', `allows only ${names} to ${wordsOf(restricted, ' or ')}`, '')
   }
-  // An abandoned group locks out no client, and ACLs decide neither for IAM identities nor for super users.
+  // An abandoned group locks out no client.
   // Whatever the source's default is, its clients need no ACL if one is seen using the resource, or if it has no ACLs.
   const isInUse = (uses & lacking) !== 0 || (type === 'TOPIC' && lacking === use && (isOpen || known.size === 0))
-  const isCertain = isInUse && !destination.usesIam && !destination.admitsAnonymous
+  const isCertain = isInUse && canProveLockout(destination)
   const status = isCertain ? lockout : 'WARNING'
   const way = status === 'FAILED' ? ` ${ACCEPTING}` : ''
   return closed(status, `allows no client to ${wordsOf(lacking, ' or ')}`, way)
@@ -304,8 +307,7 @@ function changes(
     if (lost !== 0) {
       const after = ' at the destination. Grant that there, or remove the DENY that overrides the grant.'
       // Kafka does not report which principal uses a resource, so each one that may do so counts.
-      const isLockout =
-        lockout === 'FAILED' && (lost & uses) !== 0 && !destination.usesIam && !destination.admitsAnonymous
+      const isLockout = lockout === 'FAILED' && (lost & uses) !== 0 && canProveLockout(destination)
       found.push({
         status: isLockout ? 'FAILED' : 'WARNING',
         code: 'ACCESS_LOST',

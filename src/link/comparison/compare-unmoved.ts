@@ -3,7 +3,7 @@ import { finding, type OptionalSubject } from '../../core/findings.ts'
 import { listed } from '../../core/listed.ts'
 import type { Finding } from '../api/cutover-api.ts'
 import { type ClientQuota, isUnread, type Unread } from '../ports/index.ts'
-import { type AccessComparison, unknownAccess, usersOf } from './compare-access.ts'
+import { type AccessComparison, canProveLockout, unknownAccess, usersOf } from './compare-access.ts'
 import { EffectiveAccess, EVERYONE } from './effective-access.ts'
 
 type Comparison = Pick<AccessComparison, 'source' | 'destination' | 'resources'> &
@@ -57,7 +57,7 @@ function compareScramUsers(comparison: Comparison, users: Users): Finding[] {
     return names.length === 0 ? [] : [unknown(matters ? 'WARNING' : 'INFO', 'SCRAM users', 'destination', here)]
   }
   // A destination without SCRAM users authenticates its clients in another way.
-  const mayLockOut = lockout === 'FAILED' && here.size > 0 && !destination.usesIam && !destination.admitsAnonymous
+  const mayLockOut = lockout === 'FAILED' && here.size > 0 && canProveLockout(destination)
   const active = sourceUsers({
     ...comparison,
     resources: resources.filter(({ uses }) => mayLockOut && uses.length > 0),

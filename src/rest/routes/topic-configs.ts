@@ -108,7 +108,7 @@ function batchRoute(app: RestApp, context: RestContext): void {
         changeOf({ name, value: value ?? null, operation: operation ?? 'SET' }),
       )
       const validateOnly = query.validate_only === 'true' || body.validate_only === true
-      const configs = new Map(changes.map(({ name, operation, value }) => [name, operation === 'SET' ? value : null]))
+      const configs = overridesOf(changes)
       const warnings =
         query.report === 'true' && context.engine.ready ? await context.engine.previewRetention(topic, { configs }) : []
       await alterConfigs(context, topic, changes, { validateOnly })
@@ -170,7 +170,7 @@ async function alterConfigs(
   const others = changes.filter(({ name }) => !keys.includes(name))
   if (others.length === changes.length) return await cluster.alterTopicConfigs(topic, changes, options)
   const own = changes.filter(({ name }) => keys.includes(name))
-  const retention = new Map(own.map(({ name, operation, value }) => [name, operation === 'SET' ? value : null]))
+  const retention = overridesOf(own)
   if (retention.size < own.length)
     throw restError('BODY_INVALID', { problem: 'a config may be changed only once in a request' })
   requireReady(context)
@@ -180,6 +180,10 @@ async function alterConfigs(
   }
   await engine.alterOwnRetention(topic, retention, options)
 }
+
+/** Null resets a config. */
+const overridesOf = (changes: readonly ConfigChange[]): Map<string, string | null> =>
+  new Map(changes.map(({ name, operation, value }) => [name, operation === 'SET' ? value : null]))
 
 function changeOf(change: ConfigChange): ConfigChange {
   if (change.operation === 'SET' && change.value === null)

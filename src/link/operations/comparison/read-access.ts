@@ -25,6 +25,7 @@ import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { wasCommonAcl } from '../../tasks/acls/known-acls.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
+import { mayHaveMembers } from '../../tasks/groups/source-groups.ts'
 import { revokedAccess } from './revoked-access.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
@@ -206,7 +207,7 @@ async function syncedGroups({ source, configs, topics, signal }: Reading): Promi
       problem ??= found?.failures.get(groupId)
       const offsets = found?.offsets.get(groupId)?.filter(({ topic }) => selected.has(topic)) ?? []
       if (offsets.length === 0) return []
-      const hasMembers = Boolean(state) && state !== 'Empty' && state !== 'Dead'
+      const hasMembers = Boolean(state) && mayHaveMembers(state)
       if (hasMembers) for (const { topic } of offsets) read.add(topic)
       return [
         {
@@ -218,7 +219,7 @@ async function syncedGroups({ source, configs, topics, signal }: Reading): Promi
       ]
     })
   })
-  const active = listing.groups.flatMap(({ groupId, state }) => (state === 'Empty' || state === 'Dead' ? [] : groupId))
+  const active = listing.groups.flatMap(({ groupId, state }) => (mayHaveMembers(state) ? groupId : []))
   const isUnusedGroup = (name: string, isPrefix: boolean): boolean =>
     !listing.problem &&
     !isSelectedFor(filters, name, 'LOCAL_MIRROR') &&

@@ -36,6 +36,9 @@ export interface ReadingGroups extends Omit<SourceGroupListing, 'groups'> {
   readonly unread?: readonly string[]
 }
 
+/** Also true for the unknown state of a source before Kafka 2.6. */
+export const mayHaveMembers = (state: string | undefined): boolean => state !== 'Empty' && state !== 'Dead'
+
 /** Rejects if a group that the link syncs may be missing from the result. */
 export async function readingGroups(link: GroupsQuery): Promise<ReadingGroup[]> {
   const { groups, problem } = await readGroups(link)
@@ -69,7 +72,7 @@ export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
       const offsets = all.filter(({ topic }) => topics.has(topic))
       if (offsets.length === 0) return []
       const otherTopics = [...new Set(all.map(({ topic }) => topic))].filter(topic => !topics.has(topic)).sort()
-      const hasMembers = state !== 'Empty' && state !== 'Dead'
+      const hasMembers = mayHaveMembers(state)
       const isActive = groupActivity.isCommitting(groupId) ?? hasMembers
       return [{ groupId, isActive, hasMembers, isSynced, isShare: kind === shareGroupKind, offsets, otherTopics }]
     })
