@@ -1,7 +1,7 @@
 /** How fast Fetch responses with 500 partitions are decoded and encoded on one core: `npm run bench -- codec`. */
 import { strictEqual } from 'node:assert/strict'
 import { randomUuid } from '../src/core/uuid.ts'
-import { FetchResponse } from '../src/protocol/messages/01-fetch.ts'
+import { FetchResponse } from '../src/kafka/protocol/messages/01-fetch.ts'
 
 const TOPICS = 10
 const PARTITIONS_PER_TOPIC = 50

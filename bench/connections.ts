@@ -2,7 +2,7 @@
  * What thousands of connections and clients that never read cost a node, and what is left for the others:
  * `node bench/connections.ts [connections]` (default 5000; needs two file descriptors per connection).
  */
-import { RawClient } from '../src/network/fakes/raw-client.ts'
+import { RawClient } from '../src/kafka/network/fakes/raw-client.ts'
 import { closeAll, introduce, neverRead, openMany } from '../test/support/hostile/attacks.ts'
 import { peakWhile, residentMib } from '../test/support/hostile/node-memory.ts'
 import { createRawTopic, produceMany, type RawTopic, readRange } from '../test/support/hostile/raw-topic.ts'

@@ -2,10 +2,10 @@
  * What other partitions keep of their rate while the disk hangs under one: `npm run bench -- stalled [seconds]`
  * (default 60). Broker, listener and clients run in this process; files are in memory, so that only the stall differs.
  */
-import { TestNode } from '../src/broker/fakes/test-node.ts'
-import { systemClock } from '../src/core/clock.ts'
+import { TestNode } from '../src/broker/server/fakes/test-node.ts'
+import { systemClock } from '../src/core/async/clock.ts'
 import { silentLogger } from '../src/core/logger.ts'
-import { listen } from '../src/network/server-listener.ts'
+import { listen } from '../src/kafka/network/server-listener.ts'
 import { produceMany, type RawTopic } from '../test/support/hostile/raw-topic.ts'
 import { StallableFileSystem } from '../test/support/hostile/stallable-file-system.ts'
 

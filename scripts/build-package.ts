@@ -32,7 +32,7 @@ const MOVED: Readonly<Record<string, string>> = {
   'cli/resource-paths': 'admin/resource-paths',
   'cli/rest-client': 'admin/rest-client',
   'cli/rest-failure': 'admin/rest-failure',
-  'link/coordination/bounded': 'core/bounded-work',
+  'link/coordination/bounded': 'core/async/bounded-work',
   'link/engine-api': 'link/api/engine-api',
   'link/errors': 'link/api/errors',
   'link/ports': 'link/ports/index',

@@ -60,7 +60,7 @@ async function buildUi(): Promise<void> {
 
 /** Changes with whatever the web UI is made of. */
 function sourcesStamp(): string {
-  const own = globSync(['src/ui/**/*', 'src/rest/schemas/*.ts', 'src/core/mirror-actions.ts'], {
+  const own = globSync(['src/ui/**/*', 'src/rest/{schemas,text}/*.ts', 'src/core/vocabulary/mirror-actions.ts'], {
     cwd: root,
     withFileTypes: true,
   })

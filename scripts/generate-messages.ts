@@ -1,5 +1,5 @@
 /**
- * Writes the message tables of src/protocol from the definitions inside the Kafka jars:
+ * Writes the message tables of src/kafka/protocol from the definitions inside the Kafka jars:
  * `node scripts/generate-messages.ts [JAR_FOLDER]`.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { kafkaJars, LAST_KAFKA_3, NEWEST_KAFKA } from '../test/support/kafka/jar
 import { messageFiles, readDefinitions } from './messages/message-files.ts'
 import { generatedLine } from './messages/table-text.ts'
 
-const protocolFolder = fileURLToPath(new URL('../src/protocol/', import.meta.url))
+const protocolFolder = fileURLToPath(new URL('../src/kafka/protocol/', import.meta.url))
 const mark = generatedLine('').split(':')[0] ?? ''
 
 const definitions = readDefinitions(process.argv[2] ?? (await kafkaJars(NEWEST_KAFKA)))

@@ -3,7 +3,7 @@
  */
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { perform } from '../src/demo/perform-demo.ts'
+import { perform } from '../src/tools/demo/perform-demo.ts'
 import { hasJava } from '../test/support/requirements.ts'
 import { playClientOnce } from './client-demo/once-demo.ts'
 import { playJoinedLive } from './joined-demo/live-demo.ts'

@@ -1,8 +1,8 @@
 /** Compares a copy with its source as consumers would, without the product's own verification. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
-import { isControl } from '../../src/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../src/protocol/batches/batch-iteration.ts'
-import { type RawRecord, rawRecordsIn } from '../../src/protocol/batches/raw-records.ts'
+import { isControl } from '../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../src/kafka/protocol/batches/batch-iteration.ts'
+import { type RawRecord, rawRecordsIn } from '../../src/kafka/protocol/batches/raw-records.ts'
 import type { ClusterClient } from '../mirror/cluster-client.ts'
 import type { Site } from './site.ts'
 

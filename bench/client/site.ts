@@ -4,7 +4,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DeleteTopicsApi } from '../../src/protocol/messages/20-delete-topics.ts'
+import { DeleteTopicsApi } from '../../src/kafka/protocol/messages/20-delete-topics.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import type { Line } from '../../test/support/hostile/slow-line.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'

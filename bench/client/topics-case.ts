@@ -1,7 +1,7 @@
 /** The case of many topics: the node's memory while it creates and mirrors them, and the time to promote half. */
 import { deepStrictEqual, ok, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { mapBounded } from '../../src/core/bounded-work.ts'
+import { mapBounded } from '../../src/core/async/bounded-work.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { peakWhile } from '../../test/support/hostile/node-memory.ts'
 import type { LockstepNode } from '../../test/support/lockstep-process.ts'

@@ -1,11 +1,11 @@
 /** Writes transactions to partition 0 of a topic, in a cluster of one broker. */
-import { checked } from '../../src/client/broker-error.ts'
-import { type BatchInput, buildBatch } from '../../src/protocol/batches/build-batch.ts'
-import { ProduceApi } from '../../src/protocol/messages/00-produce.ts'
-import { FindCoordinatorApi } from '../../src/protocol/messages/10-find-coordinator.ts'
-import { InitProducerIdApi } from '../../src/protocol/messages/22-init-producer-id.ts'
-import { AddPartitionsToTxnApi } from '../../src/protocol/messages/24-add-partitions-to-txn.ts'
-import { EndTxnApi } from '../../src/protocol/messages/26-end-txn.ts'
+import { checked } from '../../src/kafka/client/broker-error.ts'
+import { type BatchInput, buildBatch } from '../../src/kafka/protocol/batches/build-batch.ts'
+import { ProduceApi } from '../../src/kafka/protocol/messages/00-produce.ts'
+import { FindCoordinatorApi } from '../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { InitProducerIdApi } from '../../src/kafka/protocol/messages/22-init-producer-id.ts'
+import { AddPartitionsToTxnApi } from '../../src/kafka/protocol/messages/24-add-partitions-to-txn.ts'
+import { EndTxnApi } from '../../src/kafka/protocol/messages/26-end-txn.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import type { ClusterClient } from '../mirror/cluster-client.ts'
 

@@ -3,8 +3,8 @@
  * measured.
  */
 import { randomBytes } from 'node:crypto'
-import type { Compression } from '../../src/protocol/batches/batch-header.ts'
-import { buildBatch } from '../../src/protocol/batches/build-batch.ts'
+import type { Compression } from '../../src/kafka/protocol/batches/batch-header.ts'
+import { buildBatch } from '../../src/kafka/protocol/batches/build-batch.ts'
 import type { Assignment, ClusterClient } from './cluster-client.ts'
 import { jsonEvent } from './json-event.ts'
 

@@ -1,15 +1,15 @@
 /**
  * One connection to one broker, Kafka or Lockstep, for what the benchmarks do with it: topics, produce, fetch, ends.
  */
-import { systemClock } from '../../src/core/clock.ts'
-import { BrokerConnection } from '../../src/network/broker-connection.ts'
-import { errorName } from '../../src/protocol/errors.ts'
-import { ProduceApi } from '../../src/protocol/messages/00-produce.ts'
-import { FetchApi } from '../../src/protocol/messages/01-fetch.ts'
-import { ListOffsetsApi } from '../../src/protocol/messages/02-list-offsets.ts'
-import { MetadataApi } from '../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../src/protocol/messages/19-create-topics.ts'
-import { AlterPartitionReassignmentsApi } from '../../src/protocol/messages/45-alter-partition-reassignments.ts'
+import { systemClock } from '../../src/core/async/clock.ts'
+import { BrokerConnection } from '../../src/kafka/network/broker-connection.ts'
+import { errorName } from '../../src/kafka/protocol/errors.ts'
+import { ProduceApi } from '../../src/kafka/protocol/messages/00-produce.ts'
+import { FetchApi } from '../../src/kafka/protocol/messages/01-fetch.ts'
+import { ListOffsetsApi } from '../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { MetadataApi } from '../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../src/kafka/protocol/messages/19-create-topics.ts'
+import { AlterPartitionReassignmentsApi } from '../../src/kafka/protocol/messages/45-alter-partition-reassignments.ts'
 import { eventually } from '../../test/support/eventually.ts'
 
 /** Last versions that name topics. */

@@ -3,9 +3,9 @@
  * long-polls.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { batchesIn } from '../../src/protocol/batches/batch-iteration.ts'
-import { buildBatch } from '../../src/protocol/batches/build-batch.ts'
-import { recordsOf } from '../../src/protocol/batches/records-of.ts'
+import { batchesIn } from '../../src/kafka/protocol/batches/batch-iteration.ts'
+import { buildBatch } from '../../src/kafka/protocol/batches/build-batch.ts'
+import { recordsOf } from '../../src/kafka/protocol/batches/records-of.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { RECORD_BYTES } from './backlog.ts'
 import { ClusterClient } from './cluster-client.ts'

@@ -1,11 +1,11 @@
 /** Clients that are too old for a redirect, and replay a topic through a node. They run in a thread of their own. */
 import { once } from 'node:events'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
-import { systemClock } from '../../src/core/clock.ts'
-import { BrokerConnection } from '../../src/network/broker-connection.ts'
-import { FrameBuffers } from '../../src/network/frame-buffers.ts'
-import { batchesIn } from '../../src/protocol/batches/batch-iteration.ts'
-import { FetchApi } from '../../src/protocol/messages/01-fetch.ts'
+import { systemClock } from '../../src/core/async/clock.ts'
+import { BrokerConnection } from '../../src/kafka/network/broker-connection.ts'
+import { FrameBuffers } from '../../src/kafka/network/frame-buffers.ts'
+import { batchesIn } from '../../src/kafka/protocol/batches/batch-iteration.ts'
+import { FetchApi } from '../../src/kafka/protocol/messages/01-fetch.ts'
 
 export interface ReplayPlan {
   readonly bootstrap: string

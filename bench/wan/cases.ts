@@ -1,5 +1,5 @@
 /** The named cases of the WAN benchmark: a backlog, and the line that it crosses. */
-import type { Compression } from '../../src/protocol/batches/batch-header.ts'
+import type { Compression } from '../../src/kafka/protocol/batches/batch-header.ts'
 
 export interface WanCase {
   /** Without a line, the source is on loopback. */

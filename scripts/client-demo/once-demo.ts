@@ -2,11 +2,11 @@
  * Mirrors a transactional, a compacted and an old topic into Apache Kafka through its client port, promotes them, and
  * compares their records and searches by time.
  */
-import { DemoError } from '../../src/demo/demo-error.ts'
-import { type DemoStage, unexpectedEnd } from '../../src/demo/demo-stage.ts'
-import { caughtUp, interrupted, stopMirror } from '../../src/demo/mirror-steps.ts'
-import type { NodeProcess } from '../../src/demo/node-process.ts'
-import { countText, secondsText } from '../../src/demo/number-text.ts'
+import { DemoError } from '../../src/tools/demo/demo-error.ts'
+import { type DemoStage, unexpectedEnd } from '../../src/tools/demo/demo-stage.ts'
+import { caughtUp, interrupted, stopMirror } from '../../src/tools/demo/mirror-steps.ts'
+import type { NodeProcess } from '../../src/tools/demo/node-process.ts'
+import { countText, secondsText } from '../../src/tools/demo/number-text.ts'
 import { assertHoldsExactly, readCommitted } from '../../test/support/client-mode/committed-records.ts'
 import {
   HISTORY_START,

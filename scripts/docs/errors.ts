@@ -1,5 +1,5 @@
 /** docs/generated/errors.md: every error that REST and the command line can show, from the tables of error rows. */
-import { controllerErrors } from '../../src/controller/local/controller-errors.ts'
+import { controllerErrors } from '../../src/broker/controller/local/controller-errors.ts'
 import type { ErrorRow, ErrorTable } from '../../src/core/errors.ts'
 import { linkErrors } from '../../src/link/api/errors.ts'
 import { restErrors } from '../../src/rest/errors.ts'
@@ -10,7 +10,7 @@ export const errorTables: readonly { readonly title: string; readonly source: st
   [
     { title: 'Links and mirrors', source: 'src/link/api/errors.ts', errors: linkErrors },
     { title: 'REST', source: 'src/rest/errors.ts', errors: restErrors },
-    { title: 'Cluster', source: 'src/controller/local/controller-errors.ts', errors: controllerErrors },
+    { title: 'Cluster', source: 'src/broker/controller/local/controller-errors.ts', errors: controllerErrors },
   ]
 
 /** Details that are not a text; every other one is shown as its name in braces. */

@@ -1,7 +1,7 @@
 /** docs/generated/health.md. The compiler asks for a row for each new kind of incident. */
 
-import { healthReasons } from '../../src/core/health-reasons.ts'
-import { warningCodes } from '../../src/core/warning-codes.ts'
+import { healthReasons } from '../../src/core/vocabulary/health-reasons.ts'
+import { warningCodes } from '../../src/core/vocabulary/warning-codes.ts'
 import { type IncidentKind, incidentKinds } from '../../src/link/mirror/partition/partition-metrics.ts'
 import { code, type Page, table } from './markdown.ts'
 
@@ -44,7 +44,7 @@ const INCIDENTS: Readonly<Record<IncidentKind, readonly [event: string, remedy: 
 export const healthPage = (): Page => ({
   name: 'health.md',
   title: 'Health reasons, warnings and incidents',
-  sources: ['src/core/health-reasons.ts', 'src/core/warning-codes.ts', 'scripts/docs/health.ts'],
+  sources: ['src/core/vocabulary/health-reasons.ts', 'src/core/vocabulary/warning-codes.ts', 'scripts/docs/health.ts'],
   body: [
     '## Health reasons',
     'Each entry of `health_reasons` has one of these codes, the affected partitions, and a message with the remedy. ' +

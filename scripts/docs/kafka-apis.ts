@@ -1,7 +1,7 @@
 /** docs/generated/kafka-apis.md: the Kafka APIs that a node serves, from the broker's dispatch table. */
-import { handlers } from '../../src/broker/handlers/table.ts'
-import { allApis, apiOf } from '../../src/protocol/api-registry.ts'
-import type { VersionRange } from '../../src/protocol/schema/version-range.ts'
+import { handlers } from '../../src/broker/server/handlers/table.ts'
+import { allApis, apiOf } from '../../src/kafka/protocol/api-registry.ts'
+import type { VersionRange } from '../../src/kafka/protocol/schema/version-range.ts'
 import { code, type Page, table } from './markdown.ts'
 
 /** The page. */
@@ -11,7 +11,7 @@ export function kafkaApisPage(): Page {
   return {
     name: 'kafka-apis.md',
     title: 'Kafka APIs',
-    sources: ['src/broker/handlers/table.ts'],
+    sources: ['src/broker/server/handlers/table.ts'],
     body: [
       'The Kafka listeners serve these APIs. The versions announced by ApiVersions are listed where they differ.',
       table(

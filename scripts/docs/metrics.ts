@@ -1,6 +1,6 @@
 /** docs/generated/metrics.md: the families of /metrics. */
 
-import { joinedImage, lockstepBroker } from '../../src/metadata/fakes/joined-images.ts'
+import { joinedImage, lockstepBroker } from '../../src/broker/metadata/fakes/joined-images.ts'
 import { clientModeMetrics } from '../../src/node/client/client-nodes.ts'
 import { coordinatorMetrics } from '../../src/node/coordinator-metrics.ts'
 import { deletionMetrics } from '../../src/node/deletion-metrics.ts'

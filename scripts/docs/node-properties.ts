@@ -1,8 +1,9 @@
 /** docs/generated/node-properties.md: Lockstep's own properties of a node and those of Kafka that have an effect. */
+
+import { ownDefaults } from '../../src/broker/metadata/applied-properties.ts'
+import { brokerConfigs } from '../../src/broker/metadata/broker-configs.ts'
+import type { KafkaProperty } from '../../src/broker/metadata/kafka-property.ts'
 import { type ConfigRow, rangeText } from '../../src/core/config-rows.ts'
-import { ownDefaults } from '../../src/metadata/applied-properties.ts'
-import { brokerConfigs } from '../../src/metadata/broker-configs.ts'
-import type { KafkaProperty } from '../../src/metadata/kafka-property.ts'
 import { ownProperties } from '../../src/node/own-properties.ts'
 import { defaultText } from './config-text.ts'
 import { code, type Page, plain, table } from './markdown.ts'
@@ -18,7 +19,11 @@ export function nodePropertiesPage(): Page {
   return {
     name: 'node-properties.md',
     title: 'Node properties',
-    sources: ['src/node/own-properties.ts', 'src/metadata/broker-configs.ts', 'src/metadata/applied-properties.ts'],
+    sources: [
+      'src/node/own-properties.ts',
+      'src/broker/metadata/broker-configs.ts',
+      'src/broker/metadata/applied-properties.ts',
+    ],
     body: [
       'Set these properties in the file passed to `lockstep server --config FILE`.',
       '## Lockstep properties',

@@ -2,10 +2,10 @@
  * What stands on the stage of the joined demo: an Apache Kafka as the source, an Apache Kafka cluster, a Lockstep node
  * in it, and a link between them.
  */
-import type { DemoStage } from '../../src/demo/demo-stage.ts'
-import type { StagedMirror } from '../../src/demo/mirror-steps.ts'
-import type { NodeProcess } from '../../src/demo/node-process.ts'
-import { TopicClient } from '../../src/demo/topic-client.ts'
+import type { DemoStage } from '../../src/tools/demo/demo-stage.ts'
+import type { StagedMirror } from '../../src/tools/demo/mirror-steps.ts'
+import type { NodeProcess } from '../../src/tools/demo/node-process.ts'
+import { TopicClient } from '../../src/tools/demo/topic-client.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { kafkaJars } from '../../test/support/kafka/jars.ts'

@@ -3,13 +3,13 @@
  * Called by scripts/kafka-demo.
  */
 
-import { sleep } from '../../src/core/clock.ts'
-import { type DemoStage, unexpectedEnd } from '../../src/demo/demo-stage.ts'
-import { nodeLine } from '../../src/demo/live-demo.ts'
-import { countText, megabytesText } from '../../src/demo/number-text.ts'
-import { OrderProducer } from '../../src/demo/order-producer.ts'
-import { invitation, readyCommands } from '../../src/demo/ready-commands.ts'
-import { MirrorWatch } from '../../src/demo/watch-mirror.ts'
+import { sleep } from '../../src/core/async/clock.ts'
+import { type DemoStage, unexpectedEnd } from '../../src/tools/demo/demo-stage.ts'
+import { nodeLine } from '../../src/tools/demo/live-demo.ts'
+import { countText, megabytesText } from '../../src/tools/demo/number-text.ts'
+import { OrderProducer } from '../../src/tools/demo/order-producer.ts'
+import { invitation, readyCommands } from '../../src/tools/demo/ready-commands.ts'
+import { MirrorWatch } from '../../src/tools/demo/watch-mirror.ts'
 import { type JoinedSet, setUp, VERSION } from './joined-set.ts'
 import { placesOf, recordsAt } from './topic-places.ts'
 

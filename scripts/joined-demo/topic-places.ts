@@ -2,12 +2,12 @@
  * Questions to Kafka brokers about the demo's topic: making it, who leads it, who is in sync, how far each broker's
  * replicas are.
  */
-import type { Clock } from '../../src/core/clock.ts'
-import { BrokerConnection } from '../../src/network/broker-connection.ts'
-import { ErrorCode, errorName } from '../../src/protocol/errors.ts'
-import { ListOffsetsApi } from '../../src/protocol/messages/02-list-offsets.ts'
-import { MetadataApi } from '../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../src/protocol/messages/19-create-topics.ts'
+import type { Clock } from '../../src/core/async/clock.ts'
+import { BrokerConnection } from '../../src/kafka/network/broker-connection.ts'
+import { ErrorCode, errorName } from '../../src/kafka/protocol/errors.ts'
+import { ListOffsetsApi } from '../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { MetadataApi } from '../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../src/kafka/protocol/messages/19-create-topics.ts'
 import { eventually } from '../../test/support/eventually.ts'
 
 const LATEST = -1n

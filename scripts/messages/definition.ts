@@ -2,7 +2,7 @@
  * Kafka's JSON message definitions, reduced to facts (names, types, versions, tags, defaults); read by the message
  * generator.
  */
-import { parseVersions, type VersionRange } from '../../src/protocol/schema/version-range.ts'
+import { parseVersions, type VersionRange } from '../../src/kafka/protocol/schema/version-range.ts'
 
 interface JsonField {
   readonly name: string

@@ -4,7 +4,7 @@
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseVersions } from '../../src/protocol/schema/version-range.ts'
+import { parseVersions } from '../../src/kafka/protocol/schema/version-range.ts'
 import { type MessageDefinition, parseDefinition } from './definition.ts'
 import { jarEntries } from './jar-entries.ts'
 import { arrayText, callText, generatedLine, importLine, type TableFile, tableFileText } from './table-text.ts'
@@ -211,7 +211,7 @@ ${listImports(Object.values(families).flat())}
 ${lists.join('\n')}`
 }
 
-/** All generated files: path below src/protocol → text. */
+/** All generated files: path below src/kafka/protocol → text. */
 export function messageFiles(definitions: readonly SourcedDefinition[], kafka3Folder: string): Map<string, string> {
   const apis = apiFiles(definitions, 'messages')
   const oldApis = apiFiles(removedDefinitions(definitions, kafka3Folder), 'old-messages')

@@ -1,5 +1,5 @@
 /** The typed client for links and mirror topics. The package exports it and the CLI uses it. It must run on Node 20. */
-import { type MirrorAction, type MirrorActionOptions, mirrorActionOptions } from '../core/mirror-actions.ts'
+import { type MirrorAction, type MirrorActionOptions, mirrorActionOptions } from '../core/vocabulary/mirror-actions.ts'
 import type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
 import type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
 import type { LinkEngineEvent } from '../rest/schemas/events.ts'

@@ -1,5 +1,5 @@
 /** The options of a cutover, and the wait for its end. */
-import type { CutoverSettings } from '../core/cutover-settings.ts'
+import type { CutoverSettings } from '../core/vocabulary/cutover-settings.ts'
 import type { CutoverData } from '../rest/schemas/cutover.ts'
 import { type PollOptions, pollUntil } from './poll-until.ts'
 import { selectionBody, type TopicSelection } from './topic-selection.ts'

@@ -1,5 +1,5 @@
 /** The public API of the npm package. */
-export type { MirrorAction, MirrorActionOptions } from '../core/mirror-actions.ts'
+export type { MirrorAction, MirrorActionOptions } from '../core/vocabulary/mirror-actions.ts'
 export type { ConsistencySetData, FailoverConsistencyData } from '../rest/schemas/consistency.ts'
 export type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
 export type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'

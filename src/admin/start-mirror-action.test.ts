@@ -1,7 +1,7 @@
 /** Tests which mirror actions are repeated when the link coordinator changes. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../core/mirror-actions.ts'
+import type { MirrorAction } from '../core/vocabulary/mirror-actions.ts'
 import { linkError } from '../link/api/errors.ts'
 import type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
 import { RestFailure } from './rest-failure.ts'

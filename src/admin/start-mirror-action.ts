@@ -1,7 +1,7 @@
 /**
  * Sends a mirror action until the link coordinator has accepted or refused each topic, across changes of coordinator.
  */
-import { hasCompleted, type MirrorAction, mirrorActions } from '../core/mirror-actions.ts'
+import { hasCompleted, type MirrorAction, mirrorActions } from '../core/vocabulary/mirror-actions.ts'
 import type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
 import { pause } from './pause.ts'
 import { RETRY_MS, type RetryOptions, retryWhileAway } from './retry-while-away.ts'

@@ -1,5 +1,5 @@
 /** Polls mirror topics until an action has completed. */
-import { hasCompleted, type MirrorAction, mirrorActions } from '../core/mirror-actions.ts'
+import { hasCompleted, type MirrorAction, mirrorActions } from '../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../rest/schemas/mirrors.ts'
 import { pause } from './pause.ts'
 import { retryWhileAway } from './retry-while-away.ts'

@@ -1,7 +1,7 @@
 /** The kill switch's text report. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TopicData } from '../kill-switch/report-data.ts'
+import type { TopicData } from '../tools/kill-switch/report-data.ts'
 import { headline } from './kill-switch-command.ts'
 
 test('a topic whose DENY stays is never called writable', () => {

@@ -5,8 +5,13 @@ import { PartlyFailed } from '../cli/failure.ts'
 import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { byteText, counted, dateText } from '../cli/words.ts'
-import { type KillSwitchReport, planKillSwitch, runKillSwitch } from '../kill-switch/kill-switch.ts'
-import { type CollisionData, type KillSwitchData, reportData, type TopicData } from '../kill-switch/report-data.ts'
+import { type KillSwitchReport, planKillSwitch, runKillSwitch } from '../tools/kill-switch/kill-switch.ts'
+import {
+  type CollisionData,
+  type KillSwitchData,
+  reportData,
+  type TopicData,
+} from '../tools/kill-switch/report-data.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface Options extends ClusterOptions {

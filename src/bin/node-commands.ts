@@ -36,7 +36,7 @@ async function runServer(options: ServerOptions): Promise<number> {
 }
 
 async function runDemo({ once, cutover, exactlyOnce, source, topic }: DemoOptions): Promise<number> {
-  const { runDemo: run } = await import('../demo/run-demo.ts')
+  const { runDemo: run } = await import('../tools/demo/run-demo.ts')
   return run(
     { once: once === true, cutover: cutover === true, exactlyOnce: exactlyOnce === true, source, topic },
     {

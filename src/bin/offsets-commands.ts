@@ -9,13 +9,13 @@ import { UsageError } from '../cli/usage-error.ts'
 import { counted } from '../cli/words.ts'
 import { messageOf } from '../core/errors.ts'
 import { listed } from '../core/listed.ts'
-import { mirrorTopicIds } from '../migration/link-states.ts'
+import { mirrorTopicIds } from '../tools/migration/link-states.ts'
 import {
   commitOffsets,
   parseRecordedOffsets,
   type RecordedOffsets,
   recordOffsets,
-} from '../migration/recorded-offsets.ts'
+} from '../tools/migration/recorded-offsets.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface RecordOptions extends ClusterOptions {

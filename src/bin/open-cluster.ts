@@ -1,8 +1,8 @@
 /** Connects the commands that need no node to a Kafka cluster. */
 import { UsageError } from '../cli/usage-error.ts'
 import { messageOf } from '../core/errors.ts'
-import { HostCluster } from '../host-cluster/host-cluster.ts'
 import { readCommandConfig } from '../node/command-config.ts'
+import { HostCluster } from '../tools/host-cluster/host-cluster.ts'
 
 export interface ClusterOptions {
   readonly bootstrapServer: string

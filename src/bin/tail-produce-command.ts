@@ -7,7 +7,7 @@ import type { CommandContext } from '../cli/context.ts'
 import { Interrupted, PartlyFailed } from '../cli/failure.ts'
 import { announceDryRun, type Column, printReport, printRows, printWarnings } from '../cli/output.ts'
 import { counted } from '../cli/words.ts'
-import { type Produced, produceExports } from '../tail-produce/produce-exports.ts'
+import { type Produced, produceExports } from '../tools/tail-produce/produce-exports.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface Options extends ClusterOptions {

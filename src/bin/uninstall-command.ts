@@ -7,7 +7,7 @@ import { counted } from '../cli/words.ts'
 import { listed } from '../core/listed.ts'
 import { itemsOf } from '../core/properties.ts'
 import { formatAcl } from '../link/ports/acl-names.ts'
-import { findTraces, removeTraces, type Traces } from '../migration/uninstall.ts'
+import { findTraces, removeTraces, type Traces } from '../tools/migration/uninstall.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
 interface Options extends ClusterOptions {

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { TLSSocket } from 'node:tls'
 import { passwordMatches } from '../core/password-hash.ts'
-import { makeAuthority } from '../network/tls/fakes/test-certificates.ts'
+import { makeAuthority } from '../kafka/network/tls/fakes/test-certificates.ts'
 import { fakeTerminal } from './fakes/fake-terminal.ts'
 import { Program } from './program.ts'
 

@@ -2,7 +2,7 @@
 
 import { doesNotMatch, match, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { coded } from '../core/warnings.ts'
+import { coded } from '../core/vocabulary/warnings.ts'
 import { FakeEngine, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep } from './fakes/run-command.ts'
 

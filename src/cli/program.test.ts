@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { OperationalError } from '../core/errors.ts'
 import { ZERO_UUID } from '../core/uuid.ts'
-import { coded } from '../core/warnings.ts'
+import { coded } from '../core/vocabulary/warnings.ts'
 import { FakeEngine, fakeLink, fakeMirror } from '../rest/fakes/fake-engine.ts'
 import { lockstep, lockstepAt } from './fakes/run-command.ts'
 

@@ -1,8 +1,8 @@
 /** Numbers in sentences and tables for people. Called by the commands. */
 import { counted, grouped } from '../core/counted.ts'
 import { durationText } from '../core/duration-text.ts'
-import { catchUpText } from '../rest/schemas/catch-up-text.ts'
 import type { CatchUp } from '../rest/schemas/lag.ts'
+import { catchUpText } from '../rest/text/catch-up-text.ts'
 
 export { byteText } from '../core/byte-text.ts'
 export { counted, grouped }

@@ -1,7 +1,7 @@
 /** Logs and counts the deletions of records on one node, each with its evidence. */
-import type { Clock } from './clock.ts'
-import type { RecordEvidence } from './evidence.ts'
+import type { Clock } from './async/clock.ts'
 import type { Logger } from './logger.ts'
+import type { RecordEvidence } from './vocabulary/evidence.ts'
 
 export type DeletionReason = RecordEvidence['reason']
 

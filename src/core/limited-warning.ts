@@ -1,5 +1,5 @@
 /** A warning that thousands of partitions or requests may repeat at once, which would displace the rest of the log. */
-import type { Clock } from './clock.ts'
+import type { Clock } from './async/clock.ts'
 import type { Logger } from './logger.ts'
 
 export interface WarningLimit {

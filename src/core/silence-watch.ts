@@ -1,6 +1,6 @@
 /** Tells a source that has stopped responding from a slow one, for the requests that an operator waits for. */
-import type { Clock, Timer } from './clock.ts'
-import { SourceError } from './source-error.ts'
+import type { Clock, Timer } from './async/clock.ts'
+import { SourceError } from './vocabulary/source-error.ts'
 
 /** Silence is counted in ticks, so that a stall of this process is not blamed on the source. */
 const TICK_MS = 1000

@@ -1,11 +1,11 @@
 /** The link engine: replays the state topic, runs operations and serves views. The node creates it for REST. */
 
-import type { Clock } from '../core/clock.ts'
+import type { Clock } from '../core/async/clock.ts'
+import type { Random } from '../core/async/random.ts'
 import type { Logger } from '../core/logger.ts'
-import type { MirrorAction } from '../core/mirror-actions.ts'
-import type { Random } from '../core/random.ts'
 import type { Uuid } from '../core/uuid.ts'
-import type { Warning } from '../core/warnings.ts'
+import type { MirrorAction } from '../core/vocabulary/mirror-actions.ts'
+import type { Warning } from '../core/vocabulary/warnings.ts'
 import type * as api from './api/engine-api.ts'
 import { linkError } from './api/errors.ts'
 import type { ClusterNodes } from './api/node-api.ts'

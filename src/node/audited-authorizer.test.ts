@@ -1,10 +1,10 @@
 /** Tests of the log of refusals. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { allowAll } from '../metadata/authorizer.ts'
-import { emptyImage } from '../metadata/metadata-image.ts'
-import { StandardAuthorizer } from '../metadata/standard-authorizer.ts'
-import { RecordingLogger } from '../network/fakes/recording-logger.ts'
+import { allowAll } from '../broker/metadata/authorizer.ts'
+import { emptyImage } from '../broker/metadata/metadata-image.ts'
+import { StandardAuthorizer } from '../broker/metadata/standard-authorizer.ts'
+import { RecordingLogger } from '../kafka/network/fakes/recording-logger.ts'
 import { audited } from './audited-authorizer.ts'
 
 test('what is refused is logged with who asked for what, and without an authorizer there is nothing between', () => {

@@ -2,8 +2,9 @@
  * Writes what ACLs refuse to the log of the component `authorizer`, at level debug: also what is asked only to leave it
  * out of a list. Wired by the composition root.
  */
+
+import { type Authorizer, allowAll } from '../broker/metadata/authorizer.ts'
 import type { Logger } from '../core/logger.ts'
-import { type Authorizer, allowAll } from '../metadata/authorizer.ts'
 
 /** Decides as the authorizer does. */
 export function audited(authorizer: Authorizer, to: Logger): Authorizer {

@@ -2,9 +2,14 @@
  * Makes the authorizer from the properties file: `authorizer.class.name` and what Kafka's StandardAuthorizer reads;
  * called by settings.
  */
+
+import { type Authorizer, allowAll } from '../broker/metadata/authorizer.ts'
+import {
+  parseSuperUsers,
+  STANDARD_AUTHORIZER_CLASS,
+  StandardAuthorizer,
+} from '../broker/metadata/standard-authorizer.ts'
 import { messageOf } from '../core/errors.ts'
-import { type Authorizer, allowAll } from '../metadata/authorizer.ts'
-import { parseSuperUsers, STANDARD_AUTHORIZER_CLASS, StandardAuthorizer } from '../metadata/standard-authorizer.ts'
 
 /** Everybody may do everything unless the file names Kafka's class. Problems and warnings are pushed to `say`. */
 export function authorizerOf(

@@ -1,9 +1,9 @@
 /** Resolves Kafka's `${provider:[path:]key}` references in a node's properties and in `--command-config` files. */
 
-import { REFERENCE, readReferencedFile } from '../client/security/secret-references.ts'
+import { brokerConfig } from '../broker/metadata/broker-configs.ts'
 import { messageOf } from '../core/errors.ts'
 import { printableLine } from '../core/printable.ts'
-import { brokerConfig } from '../metadata/broker-configs.ts'
+import { REFERENCE, readReferencedFile } from '../kafka/client/security/secret-references.ts'
 import { isDestinationSecret } from './client/client-mode-settings.ts'
 
 type Properties = ReadonlyMap<string, string>

@@ -1,9 +1,9 @@
 /** Limits of connections come from the file and from configs altered at run time. */
 import { ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import type { MetadataDelta } from '../broker/metadata/metadata-delta.ts'
+import { emptyImage, type MetadataImage } from '../broker/metadata/metadata-image.ts'
 import { silentLogger } from '../core/logger.ts'
-import type { MetadataDelta } from '../metadata/metadata-delta.ts'
-import { emptyImage, type MetadataImage } from '../metadata/metadata-image.ts'
 import { ConnectionLimitsFromConfigs } from './connection-limits.ts'
 
 function altered(values: Record<string, string>): MetadataImage {

@@ -4,16 +4,16 @@
  */
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { sampleWindows } from '../broker/broker-settings.ts'
+import { connectionRates } from '../broker/metadata/client-quotas.ts'
+import { type ConfigLayers, configLayers, effectiveBrokerConfig } from '../broker/metadata/config-resolution.ts'
+import type { ImageSubscriber } from '../broker/metadata/controller-port.ts'
+import type { MetadataDelta } from '../broker/metadata/metadata-delta.ts'
+import { ConfigResourceType, type MetadataImage } from '../broker/metadata/metadata-image.ts'
+import { sampleWindows } from '../broker/server/broker-settings.ts'
 import { messageOf } from '../core/errors.ts'
 import type { Logger } from '../core/logger.ts'
-import { connectionRates } from '../metadata/client-quotas.ts'
-import { type ConfigLayers, configLayers, effectiveBrokerConfig } from '../metadata/config-resolution.ts'
-import type { ImageSubscriber } from '../metadata/controller-port.ts'
-import type { MetadataDelta } from '../metadata/metadata-delta.ts'
-import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
-import { type ConnectionLimits, ConnectionQuota, noConnectionLimits } from '../network/connection-quota.ts'
-import { type ConnectionRateLimits, ConnectionRates } from '../network/connection-rates.ts'
+import { type ConnectionLimits, ConnectionQuota, noConnectionLimits } from '../kafka/network/connection-quota.ts'
+import { type ConnectionRateLimits, ConnectionRates } from '../kafka/network/connection-rates.ts'
 
 /** What Kafka takes for no limit. */
 const INT_MAX = 2 ** 31 - 1

@@ -1,7 +1,7 @@
 /** Figures of the coordinators for /metrics; the composition root and the page of the docs call it. */
 
-import type { GroupMetrics } from '../coordinator/groups/group-metrics.ts'
-import type { TransactionMetrics } from '../coordinator/transactions/transaction-metrics.ts'
+import type { GroupMetrics } from '../broker/coordinator/groups/group-metrics.ts'
+import type { TransactionMetrics } from '../broker/coordinator/transactions/transaction-metrics.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 import { sampledMetrics } from './sampled-metrics.ts'
 

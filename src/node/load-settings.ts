@@ -1,6 +1,7 @@
 /** Turns a node's properties into settings, with their references resolved; called by `lockstep server`. */
+
+import { judgeProperty } from '../broker/metadata/broker-configs.ts'
 import { printableLine } from '../core/printable.ts'
-import { judgeProperty } from '../metadata/broker-configs.ts'
 import { holdsSecret, type Reference, resolveConfig, withoutValues } from './config-providers.ts'
 import { isOwnProperty } from './own-properties.ts'
 import { type NodeSettings, parseSettings } from './settings.ts'

@@ -2,13 +2,13 @@
  * The cleaner of a node: its partitions, Kafka's `log.cleaner.*` as they are now, and its figures; node.ts starts it.
  */
 
-import type { Clock } from '../core/clock.ts'
+import { type CleanerSettings, LogCleaner } from '../broker/log/cleaner/log-cleaner.ts'
+import { configLayers, effectiveBrokerConfig } from '../broker/metadata/config-resolution.ts'
+import type { MetadataImage } from '../broker/metadata/metadata-image.ts'
+import type { Replica } from '../broker/replica/replica.ts'
+import type { ReplicaSet } from '../broker/replica/replica-set.ts'
+import type { Clock } from '../core/async/clock.ts'
 import type { Logger } from '../core/logger.ts'
-import { type CleanerSettings, LogCleaner } from '../log/cleaner/log-cleaner.ts'
-import { configLayers, effectiveBrokerConfig } from '../metadata/config-resolution.ts'
-import type { MetadataImage } from '../metadata/metadata-image.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { ReplicaSet } from '../replica/replica-set.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 import { sampledMetrics } from './sampled-metrics.ts'
 

@@ -1,11 +1,11 @@
 /** Makes the broker of a node out of its parts: coordinators, gates, memory; called by both kinds of start. */
 
 import { statfs } from 'node:fs/promises'
-import { Broker, type BrokerOptions } from '../broker/broker.ts'
-import { brokerSettings } from '../broker/broker-settings.ts'
-import type { Clock } from '../core/clock.ts'
-import type { Random } from '../core/random.ts'
-import { restUrlOf } from '../metadata/lockstep-nodes.ts'
+import { restUrlOf } from '../broker/metadata/lockstep-nodes.ts'
+import { Broker, type BrokerOptions } from '../broker/server/broker.ts'
+import { brokerSettings } from '../broker/server/broker-settings.ts'
+import type { Clock } from '../core/async/clock.ts'
+import type { Random } from '../core/async/random.ts'
 import { audited } from './audited-authorizer.ts'
 import type { Coordinators } from './coordinators.ts'
 import type { NodeEnvironment } from './running-node.ts'

@@ -1,10 +1,11 @@
 /** Starts what removes old data: whole segments by age and size, records by key. Called by both kinds of start. */
-import type { Clock } from '../core/clock.ts'
+
+import type { Controller } from '../broker/metadata/controller-port.ts'
+import { LogRetention } from '../broker/replica/log-retention.ts'
+import type { ReplicaSet } from '../broker/replica/replica-set.ts'
+import type { Clock } from '../core/async/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { Engine } from '../link/index.ts'
-import type { Controller } from '../metadata/controller-port.ts'
-import { LogRetention } from '../replica/log-retention.ts'
-import type { ReplicaSet } from '../replica/replica-set.ts'
 import { type LogCleaning, startLogCleaner } from './log-cleaning.ts'
 import { type NodeSettings, numberOf } from './settings.ts'
 import type { Startup } from './startup.ts'

@@ -1,7 +1,7 @@
 /** Figures of client quotas for /metrics; the composition root and the page of the docs call it. */
 
-import type { ClientQuotas } from '../broker/quotas/client-quotas.ts'
-import { clientQuotaKeys } from '../metadata/client-quotas.ts'
+import { clientQuotaKeys } from '../broker/metadata/client-quotas.ts'
+import type { ClientQuotas } from '../broker/server/quotas/client-quotas.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 import { sampledMetrics } from './sampled-metrics.ts'
 

@@ -1,6 +1,5 @@
 /** The plain cluster as REST sees it, over the Controller port and the metadata image. */
-import type { BrokerConfigs } from '../broker/joined/joined-cluster.ts'
-import { ZERO_UUID } from '../core/uuid.ts'
+
 import {
   ConfigSource,
   configLayers,
@@ -10,12 +9,14 @@ import {
   describeTopicConfigs,
   type TrueTopicConfigs,
   trueLayers,
-} from '../metadata/config-resolution.ts'
-import type { Controller } from '../metadata/controller-port.ts'
-import { ConfigResourceType, type TopicImage, topicByName } from '../metadata/metadata-image.ts'
-import { isInternalTopic } from '../metadata/topic-names.ts'
-import { ErrorCode } from '../protocol/errors.ts'
-import type { ClientWrite, WriteGate } from '../replica/write-gate.ts'
+} from '../broker/metadata/config-resolution.ts'
+import type { Controller } from '../broker/metadata/controller-port.ts'
+import { ConfigResourceType, type TopicImage, topicByName } from '../broker/metadata/metadata-image.ts'
+import { isInternalTopic } from '../broker/metadata/topic-names.ts'
+import type { ClientWrite, WriteGate } from '../broker/replica/write-gate.ts'
+import type { BrokerConfigs } from '../broker/server/joined/joined-cluster.ts'
+import { ZERO_UUID } from '../core/uuid.ts'
+import { ErrorCode } from '../kafka/protocol/errors.ts'
 import type { ClusterAdmin, ConfigChange, ConfigView, NewTopicRequest, TopicView } from '../rest/cluster-ports.ts'
 import { gateRefusal, kafkaRefusal, requireSuccess } from './rest/kafka-refusal.ts'
 

@@ -2,11 +2,11 @@
 
 import { statSync } from 'node:fs'
 import { messageOf, OperationalError } from '../core/errors.ts'
-import { CONFIGURATION, type Finding, messagesOf } from '../core/findings.ts'
 import { LoggerLevels } from '../core/logger-levels.ts'
 import { printableLine, printableText } from '../core/printable.ts'
 import { type PropertyOrigins, withOrigins } from '../core/property-origins.ts'
 import { StopSignals } from '../core/stop-signals.ts'
+import { CONFIGURATION, type Finding, messagesOf } from '../core/vocabulary/findings.ts'
 import { checkDestination } from './client/check/check-destination.ts'
 import { endOnFatalErrors } from './fatal-errors.ts'
 import { checkCluster } from './joined/check-cluster.ts'

@@ -1,8 +1,8 @@
 /** Reading of node properties: defaults, Kafka's names, refusals that list everything at once. */
 import { deepStrictEqual, match, strictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { allowAll } from '../metadata/authorizer.ts'
-import { emptyImage } from '../metadata/metadata-image.ts'
+import { allowAll } from '../broker/metadata/authorizer.ts'
+import { emptyImage } from '../broker/metadata/metadata-image.ts'
 import { parseSettings } from './settings.ts'
 import { SettingsError } from './settings-error.ts'
 

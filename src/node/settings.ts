@@ -1,15 +1,15 @@
 /** Reads a node's properties file (Kafka's names and our own) into checked settings; called by `lockstep server`. */
 import { resolve } from 'node:path'
-import type { LinkAccess } from '../client/security/link-access.ts'
+import { ownDefaults } from '../broker/metadata/applied-properties.ts'
+import type { Authorizer } from '../broker/metadata/authorizer.ts'
+import { brokerConfig, judgeProperty } from '../broker/metadata/broker-configs.ts'
 import { ConfigValueError } from '../core/config-rows.ts'
 import { messageOf } from '../core/errors.ts'
 import { printableLine } from '../core/printable.ts'
 import { parseProperties } from '../core/properties.ts'
 import { readUserTextSync } from '../core/user-file.ts'
 import type { Uuid } from '../core/uuid.ts'
-import { ownDefaults } from '../metadata/applied-properties.ts'
-import type { Authorizer } from '../metadata/authorizer.ts'
-import { brokerConfig, judgeProperty } from '../metadata/broker-configs.ts'
+import type { LinkAccess } from '../kafka/client/security/link-access.ts'
 import { authorizerOf } from './authorizer-settings.ts'
 import {
   type ClientModeSettings,

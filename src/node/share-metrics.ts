@@ -3,7 +3,7 @@
  * the page of the docs call it.
  */
 
-import type { ShareMetrics } from '../coordinator/share-partitions/share-partitions.ts'
+import type { ShareMetrics } from '../broker/coordinator/share-partitions/share-partitions.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 import { sampledMetrics } from './sampled-metrics.ts'
 

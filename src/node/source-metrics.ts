@@ -1,6 +1,6 @@
 /** How long source clusters take to answer, for /metrics; the node hands its observer to the source factory. */
 import { Histogram, Registry } from 'prom-client'
-import type { ObservedRequest } from '../client/pool/observed-request.ts'
+import type { ObservedRequest } from '../kafka/client/pool/observed-request.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 
 export interface SourceMetrics extends MetricsSource {

@@ -1,8 +1,8 @@
 /** The state of a node's disk and replicas for /readyz, node health, /metrics and `server --check`, in both modes. */
 
 import { statfs } from 'node:fs/promises'
-import { DiskMonitor, type DiskSpace } from '../log/disk-monitor.ts'
-import type { ReplicaSet } from '../replica/replica-set.ts'
+import { DiskMonitor, type DiskSpace } from '../broker/log/disk-monitor.ts'
+import type { ReplicaSet } from '../broker/replica/replica-set.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 import type { StorageOptions } from './node-storage.ts'
 import { sampledMetrics } from './sampled-metrics.ts'

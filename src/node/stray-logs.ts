@@ -1,9 +1,10 @@
 /**
  * Partition directories that the metadata does not know: set aside under another name, as Kafka does, never deleted.
  */
+
+import type { LogStore } from '../broker/log/log-store.ts'
+import type { MetadataImage } from '../broker/metadata/metadata-image.ts'
 import type { Logger } from '../core/logger.ts'
-import type { LogStore } from '../log/log-store.ts'
-import type { MetadataImage } from '../metadata/metadata-image.ts'
 
 /** Before any log is opened: a topic deleted just before a crash must not stand in the way of a new one of its name. */
 export async function setAsideStrayLogs(

@@ -4,9 +4,9 @@
  */
 import { access, constants, mkdir, open, rename, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { checkExportRemoval, type ExportEvidence } from '../core/evidence.ts'
-import type { ExportedTail, TailExports } from '../core/tail-export.ts'
-import type { ExportFiles } from '../replica/hidden-exports.ts'
+import type { ExportFiles } from '../broker/replica/hidden-exports.ts'
+import { checkExportRemoval, type ExportEvidence } from '../core/vocabulary/evidence.ts'
+import type { ExportedTail, TailExports } from '../core/vocabulary/tail-export.ts'
 
 /** The default lies beside the data directory, because Kafka takes every directory among its logs for one. */
 export const exportDirectoryOf = (configured: string | undefined, dataDirectory: string): string =>

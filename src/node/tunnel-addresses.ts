@@ -1,9 +1,10 @@
 /** The addresses of this node's cluster that source-initiated links need. */
-import type { BrokerPool } from '../client/pool/broker-pool.ts'
-import type { ClusterView } from '../destination/cluster-view.ts'
-import type { Controller } from '../metadata/controller-port.ts'
-import { lockstepEndpoint, lockstepNodes } from '../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../metadata/metadata-image.ts'
+
+import type { ClusterView } from '../adapters/destination/cluster-view.ts'
+import type { Controller } from '../broker/metadata/controller-port.ts'
+import { lockstepEndpoint, lockstepNodes } from '../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../broker/metadata/metadata-image.ts'
+import type { BrokerPool } from '../kafka/client/pool/broker-pool.ts'
 import type { ListenerEndpoint } from './listeners.ts'
 
 export interface TunnelAddresses {

@@ -8,7 +8,7 @@ import type {
   RawRequestDefaultExpression,
   RawServerDefault,
 } from 'fastify'
-import type { Clock } from '../core/clock.ts'
+import type { Clock } from '../core/async/clock.ts'
 import type { Logger } from '../core/logger.ts'
 import type { LinkEngine } from '../link/api/engine-api.ts'
 import { clientOf } from './authentication.ts'

@@ -1,5 +1,5 @@
 /** Bounds how long link requests wait for a link coordinator. The forwarding hook keeps one for all requests. */
-import { type Clock, sleep } from '../core/clock.ts'
+import { type Clock, sleep } from '../core/async/clock.ts'
 
 /**
  * Longer than the default session of a killed coordinator, which is 9 s in joined mode and 10 s in client mode. Shorter

@@ -1,6 +1,6 @@
 /** The link metrics as rows, rendered straight from the engine's views; used by /metrics and by the generated docs. */
 
-import { mirrorStatuses } from '../core/mirror-states.ts'
+import { mirrorStatuses } from '../core/vocabulary/mirror-states.ts'
 import {
   type ConsistencySetView,
   type CutoverSummary,

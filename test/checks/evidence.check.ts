@@ -7,41 +7,41 @@ import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { irreversibleCalls } from '../support/irreversible-calls.ts'
 
-/** Each of these functions must call a check of `src/core/evidence.ts`. */
+/** Each of these functions must call a check of `src/core/vocabulary/evidence.ts`. */
 const GATES = [
-  'src/replica/remove-records.ts deleteBelow',
-  'src/replica/remove-records.ts restartAbove',
-  'src/replica/remove-records.ts truncateFrom',
-  'src/replica/remove-records.ts rewindFollower',
-  'src/replica/remove-records.ts dropSegments',
-  'src/replica/remove-records.ts dropAndSkip',
-  'src/replica/remove-records.ts deleteReplicaLog',
-  'src/destination/client/append/log-cursor.ts deleteBelow',
+  'src/broker/replica/remove-records.ts deleteBelow',
+  'src/broker/replica/remove-records.ts restartAbove',
+  'src/broker/replica/remove-records.ts truncateFrom',
+  'src/broker/replica/remove-records.ts rewindFollower',
+  'src/broker/replica/remove-records.ts dropSegments',
+  'src/broker/replica/remove-records.ts dropAndSkip',
+  'src/broker/replica/remove-records.ts deleteReplicaLog',
+  'src/adapters/destination/client/append/log-cursor.ts deleteBelow',
   'src/cli/commands/drill/leftovers.ts remove',
-  'src/client/topic-requests.ts deleteTopics',
-  'src/destination/client/client-takeover.ts removeReplaced',
-  'src/destination/cluster-destination.ts removeReplaced',
-  'src/destination/client/cache/acl-cache.ts delete',
-  'src/destination/joined/joined-fence.ts #createAcls',
-  'src/destination/joined/joined-fence.ts #deleteAcls',
-  'src/kill-switch/unfence-topic.ts deleteAcl',
+  'src/kafka/client/topic-requests.ts deleteTopics',
+  'src/adapters/destination/client/client-takeover.ts removeReplaced',
+  'src/adapters/destination/cluster-destination.ts removeReplaced',
+  'src/adapters/destination/client/cache/acl-cache.ts delete',
+  'src/adapters/destination/joined/joined-fence.ts #createAcls',
+  'src/adapters/destination/joined/joined-fence.ts #deleteAcls',
+  'src/tools/kill-switch/unfence-topic.ts deleteAcl',
   'src/link/operations/cutover/write-block.ts planBlock',
   'src/link/operations/cutover/write-block.ts deleteEntries',
   'src/link/operations/restore/replace-write-block.ts replaceWriteBlock',
   'src/link/tasks/acls/acl-sync.ts deleteAndDisown',
   'src/link/tasks/groups/deleted-offsets.ts clear',
-  'src/migration/uninstall.ts removeTraces',
+  'src/tools/migration/uninstall.ts removeTraces',
   'src/node/client/check/scratch-mirror.ts release',
   'src/node/tail-exports.ts discardFile',
-  'src/plan/files/plan-directory.ts replaceFile',
-  'src/plan/scan/missing-grants.ts grantOf',
-  'src/schema-registry/reserved-ids.ts remove',
+  'src/tools/plan/files/plan-directory.ts replaceFile',
+  'src/tools/plan/scan/missing-grants.ts grantOf',
+  'src/adapters/schema-registry/reserved-ids.ts remove',
 ]
 
 /** The other places, by why they need no evidence of their own. An entry can also be a whole file or folder. */
 const EXEMPT: Record<string, readonly string[]> = {
   'carries out an authorized request that names what it changes': [
-    'src/broker/handlers/',
+    'src/broker/server/handlers/',
     'src/cli/commands/topic/delete.ts',
     'src/cli/table/topic-commands.ts',
     'src/cli/commands/apply/execute.ts execute',
@@ -57,29 +57,29 @@ const EXEMPT: Record<string, readonly string[]> = {
     'src/rest/routes/topics.ts',
   ],
   'passes on the call of a place that is listed here': [
-    'src/controller/joined/joined-cluster-commands.ts unregisterBroker',
-    'src/controller/joined/joined-controller.ts deleteTopics',
-    'src/controller/joined/joined-security-commands.ts',
-    'src/destination/client/append/write-requests.ts deleteRecords',
-    'src/destination/client/cache/acl-cache.ts constructor',
-    'src/destination/client/cache/admin-requests.ts',
-    'src/destination/client/client-destination.ts',
-    'src/destination/client/fence/acl-fence.ts deleteAcls',
-    'src/destination/cluster-acls.ts',
-    'src/destination/controller-batches.ts',
-    'src/destination/groups/group-requests.ts deleteAt',
-    'src/destination/joined/joined-fence.ts constructor',
+    'src/broker/controller/joined/joined-cluster-commands.ts unregisterBroker',
+    'src/broker/controller/joined/joined-controller.ts deleteTopics',
+    'src/broker/controller/joined/joined-security-commands.ts',
+    'src/adapters/destination/client/append/write-requests.ts deleteRecords',
+    'src/adapters/destination/client/cache/acl-cache.ts constructor',
+    'src/adapters/destination/client/cache/admin-requests.ts',
+    'src/adapters/destination/client/client-destination.ts',
+    'src/adapters/destination/client/fence/acl-fence.ts deleteAcls',
+    'src/adapters/destination/cluster-acls.ts',
+    'src/adapters/destination/controller-batches.ts',
+    'src/adapters/destination/groups/group-requests.ts deleteAt',
+    'src/adapters/destination/joined/joined-fence.ts constructor',
     'src/link/operations/cutover/acl-creations.ts send',
-    'src/source/admin-requests.ts',
+    'src/adapters/source/admin-requests.ts',
   ],
   "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
   'creates a marker, which no client matches': ['src/link/operations/restore/replace-write-block.ts markAsWriteBlock'],
   'changes only what Lockstep keeps for itself': [
     'src/cli/commands/tail/export-range.ts writeDurably',
-    'src/controller/joined/cluster-membership.ts #yieldToDisplacedBroker',
-    'src/controller/local/metadata-log.ts',
-    'src/controller/local/metadata-snapshots.ts',
-    'src/demo/',
+    'src/broker/controller/joined/cluster-membership.ts #yieldToDisplacedBroker',
+    'src/broker/controller/local/metadata-log.ts',
+    'src/broker/controller/local/metadata-snapshots.ts',
+    'src/tools/demo/',
     'src/node/client/check/scratch-mirror.ts grantWriter',
     'src/node/directory-lock.ts',
     'src/node/tail-exports.ts createFile',
@@ -87,7 +87,7 @@ const EXEMPT: Record<string, readonly string[]> = {
   'removes nothing': [
     'src/cli/commands/apply/plan.ts validateDeletion',
     'src/node/client/send-request.ts FORWARDED',
-    'src/replica/remove-records.ts restartEmpty',
+    'src/broker/replica/remove-records.ts restartEmpty',
   ],
 }
 
@@ -100,7 +100,7 @@ const violations = (calls: ReturnType<typeof irreversibleCalls>['calls']): strin
     .map(({ place, call }) => `${place}: ${call}`)
 
 const product = globSync('src/**/*.{ts,tsx}')
-  .filter(path => !/\.test\.ts$|\/fakes\/|^src\/protocol\//.test(path))
+  .filter(path => !/\.test\.ts$|\/fakes\/|^src\/kafka\/protocol\//.test(path))
   .map(path => irreversibleCalls({ path, text: readFileSync(path, 'utf8') }))
 const calls = product.flatMap(file => file.calls)
 
@@ -118,7 +118,7 @@ test('every gate checks its evidence, and every exemption is used', () => {
 test('planted calls are found, also beside a gate and under another name', () => {
   const text = `
     import { rm as tidy, writeFile } from 'node:fs/promises'
-    import { checkStart } from '../core/evidence.ts'
+    import { checkStart } from '../core/vocabulary/evidence.ts'
     import { DeleteRecordsApi } from '../protocol/messages/21-delete-records.ts'
     export const deleteBelow = log => log.raiseLogStartOffset(1)
     const search = async (log, found) => checkStart() ?? log.raiseLogStartOffset(found ?? log.logEndOffset)
@@ -129,7 +129,7 @@ test('planted calls are found, also beside a gate and under another name', () =>
     const clear = path => tidy(path)
     const save = path => writeFile(path, '')
     const harmless = path => [DeleteRecordsApi.key, writeFile(path, '', { flag: 'wx' })]`
-  const path = 'src/replica/remove-records.ts'
+  const path = 'src/broker/replica/remove-records.ts'
   const planted = irreversibleCalls({ path, text })
   deepStrictEqual(
     violations(planted.calls).map(violation => violation.slice(path.length + 1)),

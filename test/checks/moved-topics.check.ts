@@ -2,7 +2,7 @@
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { CONTROL_BATCH_READERS } from '../../src/core/control-batch-readers.ts'
+import { CONTROL_BATCH_READERS } from '../../src/core/vocabulary/control-batch-readers.ts'
 import { CLIENTS } from '../support/moved-topics/expectations.ts'
 import { clientTable, markerTable } from '../support/moved-topics/manual-tables.ts'
 

@@ -1,9 +1,9 @@
 /** Every property of a node, a link or a topic is drawn by the swarm, or has a reason why it need not be. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { appliedProperties } from '../../src/broker/metadata/applied-properties.ts'
+import { topicConfigs } from '../../src/broker/metadata/topic-configs.ts'
 import { linkConfigKeys } from '../../src/link/config/link-config-rows.ts'
-import { appliedProperties } from '../../src/metadata/applied-properties.ts'
-import { topicConfigs } from '../../src/metadata/topic-configs.ts'
 import { ownProperties } from '../../src/node/own-properties.ts'
 import type { Configs } from '../support/differential/swarm/options.ts'
 import { drawWave } from '../support/differential/swarm/plan.ts'

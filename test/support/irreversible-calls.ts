@@ -4,7 +4,7 @@ import { parseSync } from 'oxc-parser'
 /** A place is a path and the outermost function or method, such as `src/a.ts deleteBelow`. */
 export interface FileCalls {
   readonly calls: readonly { readonly place: string; readonly call: string }[]
-  /** The places that call a check of `src/core/evidence.ts`. */
+  /** The places that call a check of `src/core/vocabulary/evidence.ts`. */
   readonly checking: readonly string[]
 }
 
@@ -15,7 +15,7 @@ interface Node {
 
 /** The link engine cannot import the log, and has a `truncateTo` of its own. */
 const OF_LOGS = {
-  outside: /^src\/(log|link)\//,
+  outside: /^src\/(broker\/log|link)\//,
   members: /^(raiseLogStartOffset|truncate(To|AsLeader|FullyAndStartAt)|deleteLog|tail\.(drop|startAt)|log\.delete)$/,
   imports: /^(truncateLog|truncateTo|beginAt|restartAsTail|startFullyAt|raiseLogStart|removeSegments(Below|Above))$/,
 }
@@ -25,7 +25,7 @@ const PORTS = /^(deleteRecords|deleteTopics?|deleteAcls|createAcls|#(create|dele
 const SENDERS = /^(aclCreations|aclDeletions)$/
 const FILE_FUNCTIONS = /^(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|createWriteStream)(Sync)?$/
 const FILE_PORT = /^fs\.(remove|removeDirectory|rename)$/
-const EVIDENCE_MODULE = /\/core\/evidence\.ts$/
+const EVIDENCE_MODULE = /\/core\/vocabulary\/evidence\.ts$/
 
 const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null && 'type' in value
 const childOf = (node: Node | undefined, field: string): Node | undefined => {
@@ -58,13 +58,13 @@ export function irreversibleCalls({ path, text }: { path: string; text: string }
       if (EVIDENCE_MODULE.test(from) && /^(check|coveredBy)/.test(name)) checks.add(localName.value)
       const isOfFiles = /^(node:)?fs\b/.test(from) && (FILE_FUNCTIONS.test(name) || /^(\*|promises)$/.test(name))
       const isOfLogs = mayReachLogs && from.includes('/log/') && OF_LOGS.imports.test(name)
-      if ((isOfFiles && !path.startsWith('src/log/')) || isOfLogs || REQUESTS.test(name) || SENDERS.test(name))
+      if ((isOfFiles && !path.startsWith('src/broker/log/')) || isOfLogs || REQUESTS.test(name) || SENDERS.test(name))
         imported.set(localName.value, name)
     }
   const isIrreversible = (name: string): boolean =>
     PORTS.test(name) ||
     (mayReachLogs && OF_LOGS.members.test(name)) ||
-    (FILE_PORT.test(name) && !path.startsWith('src/log/'))
+    (FILE_PORT.test(name) && !path.startsWith('src/broker/log/'))
   const found = new Map<string, { place: string; call: string }>()
   const checking = new Set<string>()
   const visit = (node: Node, owner: string | undefined): void => {

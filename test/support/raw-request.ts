@@ -1,8 +1,8 @@
 // Requests as bytes, for suites that speak to a node below any client: frames to write, answers to decode.
-import { frameOf } from '../../src/network/fakes/raw-client.ts'
-import { defaultVersion } from '../../src/protocol/fakes/default-version.ts'
-import { RequestHeader } from '../../src/protocol/messages/header.ts'
-import type { Api } from '../../src/protocol/schema/message.ts'
+import { frameOf } from '../../src/kafka/network/fakes/raw-client.ts'
+import { defaultVersion } from '../../src/kafka/protocol/fakes/default-version.ts'
+import { RequestHeader } from '../../src/kafka/protocol/messages/header.ts'
+import type { Api } from '../../src/kafka/protocol/schema/message.ts'
 
 export interface RequestOptions {
   readonly version?: number | undefined

@@ -271,5 +271,6 @@ test('an explored seed reaches fast-check, and the replay command names the fail
   match(failure?.text ?? '', /seed: 77,/)
   strictEqual(failure?.replay, `LOCKSTEP_SEED=77 npm test -- ${failing}`)
   const explored = propertyFiles()
-  for (const file of ['src/core/values.test.ts', 'src/log/partition-log.property.test.ts']) ok(explored.includes(file))
+  for (const file of ['src/core/values.test.ts', 'src/broker/log/partition-log.property.test.ts'])
+    ok(explored.includes(file))
 })

@@ -1,10 +1,10 @@
 /** `lockstep import mirror-maker`: prints a links file for the flows of MirrorMaker 2, and what it cannot express. */
 import type { YAMLMap } from 'yaml'
-import { ImportError, placeText } from '../../mirror-maker/flow.ts'
-import { type ImportResult, importLinks } from '../../mirror-maker/import-links.ts'
 import { readArgumentFile, readStdin } from '../argument-file.ts'
 import type { CommandAction } from '../command-row.ts'
 import { PartlyFailed } from '../failure.ts'
+import { ImportError, placeText } from '../mirror-maker/flow.ts'
+import { type ImportResult, importLinks } from '../mirror-maker/import-links.ts'
 import { printData } from '../output.ts'
 import { singleLine, wrapText } from '../text-width.ts'
 import { UsageError } from '../usage-error.ts'

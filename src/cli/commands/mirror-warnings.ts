@@ -1,9 +1,9 @@
 /** Prints the reasons that the node gives for the health of mirrors and links, as warnings below a table. */
 import { messageOf } from '../../core/errors.ts'
 import type { HealthReason } from '../../rest/schemas/health.ts'
-import { healthWords, isCatchingUp, isProgress, linkHealthOf, mirrorHealthOf } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import type { AlterRow, MirrorData } from '../../rest/schemas/mirrors.ts'
+import { healthWords, isCatchingUp, isProgress, linkHealthOf, mirrorHealthOf } from '../../rest/text/health-text.ts'
 import type { CommandContext } from '../context.ts'
 import { printNotes, printWarnings } from '../output.ts'
 import { catchUpDetails, counted } from '../words.ts'

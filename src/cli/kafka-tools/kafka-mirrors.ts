@@ -2,7 +2,7 @@
 import { Option } from 'commander'
 import type { AdminClient } from '../../admin/admin-client.ts'
 import { messageOf } from '../../core/errors.ts'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow, MirrorData } from '../../rest/schemas/mirrors.ts'
 import { type ConfigOptions, locating } from '../config-option.ts'
 import { wholeNumber } from '../number-option.ts'

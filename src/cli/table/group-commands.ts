@@ -1,5 +1,5 @@
 /** Rows of `lockstep group ...`, `consumer-group ...`, `acl ...` and `schema ...`. */
-import { subjectStates } from '../../core/link-states.ts'
+import { subjectStates } from '../../core/vocabulary/link-states.ts'
 import type { CommandRow } from '../command-row.ts'
 import { FORCE, link } from './options.ts'
 

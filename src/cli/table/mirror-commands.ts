@@ -1,5 +1,10 @@
 /** Rows of `lockstep mirror ...`. */
-import { type MirrorAction, mirrorActionNames, mirrorActionOptions, mirrorActions } from '../../core/mirror-actions.ts'
+import {
+  type MirrorAction,
+  mirrorActionNames,
+  mirrorActionOptions,
+  mirrorActions,
+} from '../../core/vocabulary/mirror-actions.ts'
 import type { CommandRow, OptionRow } from '../command-row.ts'
 import { CONFIG_FILE, config, DRY_RUN, FORCE, link, maybeLink, RESET } from './options.ts'
 

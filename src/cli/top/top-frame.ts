@@ -1,6 +1,6 @@
 /** The picture of `lockstep top`, line by line. Pure; called by the command. */
 import { durationText } from '../../core/duration-text.ts'
-import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
+import { catchUpText } from '../../rest/text/catch-up-text.ts'
 import { shortNames } from '../short-names.ts'
 import { displayWidth, padEnd, padStart, truncateText } from '../text-width.ts'
 import { byteText, counted, grouped } from '../words.ts'

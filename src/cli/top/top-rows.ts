@@ -1,7 +1,7 @@
 /** The rows of `lockstep top`: lags of mirrors, and rates between two samples. Pure; called by the command. */
 
-import { isCatchingUp, lagOf, mirrorHealthOf, partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { isCatchingUp, lagOf, mirrorHealthOf, partitionHealth } from '../../rest/text/health-text.ts'
 
 /** What a node said at a moment; `timeMs` is of a clock that only goes forward. */
 export interface Sample {

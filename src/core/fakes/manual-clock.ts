@@ -1,5 +1,5 @@
 /** The clock of tests and simulations. */
-import type { Clock, Timer } from '../clock.ts'
+import type { Clock, Timer } from '../async/clock.ts'
 
 /** A clock that moves only when `advance` is called. Timers fire in the order of their deadlines. */
 export class ManualClock implements Clock {

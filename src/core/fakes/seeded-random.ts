@@ -1,5 +1,5 @@
 /** Repeatable randomness for tests and simulations. */
-import type { Random } from '../random.ts'
+import type { Random } from '../async/random.ts'
 
 /** Deterministic generator (mulberry32) for one 32-bit seed; not for secrets. */
 export function seededRandom(seed: number): Random {

@@ -1,5 +1,5 @@
 /** The messages of findings by status, for assertions. */
-import { CONFIGURATION, type Finding, messagesOf } from '../findings.ts'
+import { CONFIGURATION, type Finding, messagesOf } from '../vocabulary/findings.ts'
 
 export const sortedFindings = (findings: readonly Finding[]) => ({
   facts: messagesOf(findings, 'INFO'),

@@ -1,7 +1,7 @@
 /** The list of named checks that creation of a link, its dry run and preflights share. */
 
 import type { OperationalError } from '../../core/errors.ts'
-import { type Finding, finding, messagesOf } from '../../core/findings.ts'
+import { type Finding, finding, messagesOf } from '../../core/vocabulary/findings.ts'
 
 /** In the order in which they are made and listed. */
 export const linkCheckNames = [

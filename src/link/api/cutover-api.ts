@@ -1,8 +1,8 @@
 /** Cutovers and readiness reports as REST sees them. Part of the engine's API. */
 
-import type { CutoverSettings } from '../../core/cutover-settings.ts'
-import type { Finding as AnyFinding } from '../../core/findings.ts'
-import type { Warning } from '../../core/warnings.ts'
+import type { CutoverSettings } from '../../core/vocabulary/cutover-settings.ts'
+import type { Finding as AnyFinding } from '../../core/vocabulary/findings.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { MirrorSelection } from './statuses.ts'
 
 export const cutoverStates = [

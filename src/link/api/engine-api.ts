@@ -1,11 +1,11 @@
 /** The API that the link engine offers to REST: requests and views. Names follow the REST fields. */
 
-import type { Finding } from '../../core/findings.ts'
-import type { GroupSyncState } from '../../core/link-states.ts'
-import type { MirrorAction, MirrorActionOptions } from '../../core/mirror-actions.ts'
-import type { MirrorRetention } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { Warning } from '../../core/warnings.ts'
+import type { Finding } from '../../core/vocabulary/findings.ts'
+import type { GroupSyncState } from '../../core/vocabulary/link-states.ts'
+import type { MirrorAction, MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
+import type { MirrorRetention } from '../../core/vocabulary/retention-limits.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { BatchesRequest, BatchesView } from './batches-api.ts'
 import type { ConsistencySetView, FailoverConsistency } from './consistency-api.ts'
@@ -20,8 +20,8 @@ import type { LinkState, MirrorSelection, MirrorState, MirrorStatus, TaskView } 
 import type { ProduceTraffic } from './traffic-api.ts'
 import type { VerificationsApi } from './verification-api.ts'
 
-export { healthLevels } from '../../core/health-reasons.ts'
-export type { GroupSyncState } from '../../core/link-states.ts'
+export { healthLevels } from '../../core/vocabulary/health-reasons.ts'
+export type { GroupSyncState } from '../../core/vocabulary/link-states.ts'
 export type { ConsistencySetView, FailoverConsistency } from './consistency-api.ts'
 export type { CutoverRequest, CutoverView } from './cutover-api.ts'
 export { cutoverStates } from './cutover-api.ts'

@@ -1,6 +1,6 @@
 /** The events of links and mirrors, which REST streams to its clients. */
 
-import type { HealthLevel } from '../../core/health-reasons.ts'
+import type { HealthLevel } from '../../core/vocabulary/health-reasons.ts'
 import type { CutoverSummary } from './cutover-status-api.ts'
 import type { LinkState, MirrorStatus, TaskView } from './statuses.ts'
 

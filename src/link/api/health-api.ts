@@ -1,5 +1,5 @@
 /** The health of mirrors and links. `views/mirror-health.ts` decides it. */
-import type { HealthCode, HealthLevel } from '../../core/health-reasons.ts'
+import type { HealthCode, HealthLevel } from '../../core/vocabulary/health-reasons.ts'
 
 export interface HealthReason {
   readonly code: HealthCode

@@ -1,5 +1,5 @@
 /** The status of schema sync, as REST sees it. Part of the engine's API. */
-import type { SubjectState } from '../../core/link-states.ts'
+import type { SubjectState } from '../../core/vocabulary/link-states.ts'
 
 export interface SubjectView {
   readonly subject: string

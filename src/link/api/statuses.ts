@@ -1,7 +1,7 @@
 /** The states of links, mirrors and tasks, which all parts of the engine's API share. */
 
-export type { LinkState } from '../../core/link-states.ts'
-export type { MirrorState, MirrorStatus } from '../../core/mirror-states.ts'
+export type { LinkState } from '../../core/vocabulary/link-states.ts'
+export type { MirrorState, MirrorStatus } from '../../core/vocabulary/mirror-states.ts'
 
 export type MirrorSelection = { readonly names: readonly string[] } | { readonly pattern: string }
 

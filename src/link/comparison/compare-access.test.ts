@@ -1,11 +1,16 @@
 /** The comparison of access: against the authorizer for random ACLs, and rule by rule. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { AclOperation, type AclOperationName, AclResource } from '../../broker/metadata/authorizer.ts'
+import {
+  arbitraryAcl,
+  arbitraryRequester,
+  imageWithAcls,
+  numberedAcl,
+} from '../../broker/metadata/fakes/random-acls.ts'
+import { StandardAuthorizer } from '../../broker/metadata/standard-authorizer.ts'
 import { fc } from '../../core/fakes/fast-check.ts'
 import { operationWord } from '../../core/shell-words.ts'
-import { AclOperation, type AclOperationName, AclResource } from '../../metadata/authorizer.ts'
-import { arbitraryAcl, arbitraryRequester, imageWithAcls, numberedAcl } from '../../metadata/fakes/random-acls.ts'
-import { StandardAuthorizer } from '../../metadata/standard-authorizer.ts'
 import { acl, facts, group, topic } from '../fakes/access-facts.ts'
 import type { AccessFacts, AclBinding } from '../ports/index.ts'
 import { type AccessComparison, compareAccess } from './compare-access.ts'

@@ -2,13 +2,14 @@
  * Decides whether the clients that may use a resource at the source may use it at the destination, and whether others
  * gain access. It is pure. The plan and the engine read the facts.
  */
-import { finding } from '../../core/findings.ts'
+
+import { AclPattern, AclPermission, WILDCARD } from '../../broker/metadata/acl.ts'
+import { AclOperation, AclResource, type Requester } from '../../broker/metadata/authorizer.ts'
 import { grantOptions } from '../../core/grant-options.ts'
 import { listed } from '../../core/listed.ts'
 import { operationWord } from '../../core/shell-words.ts'
-import type { WarningCode } from '../../core/warning-codes.ts'
-import { AclPattern, AclPermission, WILDCARD } from '../../metadata/acl.ts'
-import { AclOperation, AclResource, type Requester } from '../../metadata/authorizer.ts'
+import { finding } from '../../core/vocabulary/findings.ts'
+import type { WarningCode } from '../../core/vocabulary/warning-codes.ts'
 import type { Finding } from '../api/cutover-api.ts'
 import type { AccessFacts, AclBinding } from '../ports/index.ts'
 import {

@@ -1,7 +1,8 @@
 /** Compares the configs of one group at both clusters. Only overrides count: different broker defaults are usual. */
-import { finding } from '../../core/findings.ts'
-import type { GroupConfigResult } from '../../core/group-config-result.ts'
+
 import { listed } from '../../core/listed.ts'
+import { finding } from '../../core/vocabulary/findings.ts'
+import type { GroupConfigResult } from '../../core/vocabulary/group-config-result.ts'
 import type { Finding } from '../api/cutover-api.ts'
 
 export interface GroupConfigsOfBoth {

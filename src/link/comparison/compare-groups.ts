@@ -1,7 +1,7 @@
 /** Finds the synced groups that would skip records at the destination, because a mirror starts above their offsets. */
 
-import { mapAll } from '../../core/bounded-work.ts'
-import { finding } from '../../core/findings.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import { finding } from '../../core/vocabulary/findings.ts'
 import type { Finding } from '../api/cutover-api.ts'
 import { comparedAt, type GroupOffset } from '../ports/index.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

@@ -2,8 +2,8 @@
  * Compares the partitions and log start offsets of a mirror and its source, read from both clusters. The lag covers the
  * other end of the log, and `verify` the records in between.
  */
-import { mapAll } from '../../core/bounded-work.ts'
-import type { Condition } from '../../core/health-reasons.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import type { Condition } from '../../core/vocabulary/health-reasons.ts'
 import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
 import { comparedAt, type Destination, type SourceCluster } from '../ports/index.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

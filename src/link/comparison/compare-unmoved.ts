@@ -1,6 +1,7 @@
 /** Names the SCRAM users and client quotas of the source that the destination lacks. No link copies them. */
-import { finding, type OptionalSubject } from '../../core/findings.ts'
+
 import { listed } from '../../core/listed.ts'
+import { finding, type OptionalSubject } from '../../core/vocabulary/findings.ts'
 import type { Finding } from '../api/cutover-api.ts'
 import { type ClientQuota, isUnread, type Unread } from '../ports/index.ts'
 import { type AccessComparison, canProveLockout, unknownAccess, usersOf } from './compare-access.ts'

@@ -1,10 +1,11 @@
 /** Evaluates the ACLs of one cluster by the rules of Kafka's authorizer, for all operations on a resource at once. */
+
+import { AclPermission } from '../../broker/metadata/acl.ts'
+import { AclIndex, type PatternAcls } from '../../broker/metadata/acl-index.ts'
+import { AclOperation, type AclOperationName, AclResource, type Requester } from '../../broker/metadata/authorizer.ts'
+import { aclsOf, concerns } from '../../broker/metadata/standard-authorizer.ts'
 import { isCidr } from '../../core/cidr.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import { AclPermission } from '../../metadata/acl.ts'
-import { AclIndex, type PatternAcls } from '../../metadata/acl-index.ts'
-import { AclOperation, type AclOperationName, AclResource, type Requester } from '../../metadata/authorizer.ts'
-import { aclsOf, concerns } from '../../metadata/standard-authorizer.ts'
 import type { AccessRules, Unread } from '../ports/index.ts'
 
 export type ResourceType = 'TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID' | 'CLUSTER'

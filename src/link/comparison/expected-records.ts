@@ -1,6 +1,6 @@
 /** Which records of its source a mirror must hold. What the operator has chosen to leave out is no difference. */
-import type { Clock } from '../../core/clock.ts'
-import { retentionLimits } from '../../core/retention-limits.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import { retentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import type { Destination } from '../ports/index.ts'
 import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

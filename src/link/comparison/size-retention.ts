@@ -1,5 +1,5 @@
 /** Judges from samples whether `retention.bytes` can have deleted records of a log. No request returns a log's size. */
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import type { ReadableLog } from '../ports/index.ts'
 
 const SAMPLES = 8

@@ -1,8 +1,8 @@
 /** Finds a record in a range of a source partition. Only a record proves that the range is more than an offset gap. */
 
-import { isControl } from '../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
-import { recordsIn } from '../../protocol/batches/records-of.ts'
+import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
 import type { IsolationLevel, SourceCluster } from '../ports/index.ts'
 
 const READ_BYTES = 64 * 1024

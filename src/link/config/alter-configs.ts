@@ -1,6 +1,6 @@
 /** Validates and applies changes to a link's properties. Pure. */
 
-import { keyOf, unknownProperty } from '../../client/properties/client-properties.ts'
+import { keyOf, unknownProperty } from '../../kafka/client/properties/client-properties.ts'
 import type { LinkConfigChange } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
 import type { SecretBox } from '../ports/index.ts'

@@ -2,9 +2,9 @@
 
 import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { translateProperties } from '../../client/properties/client-properties.ts'
+import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import { parseJaas } from '../../core/jaas.ts'
-import { topicConfigs } from '../../metadata/topic-configs.ts'
+import { translateProperties } from '../../kafka/client/properties/client-properties.ts'
 import { alterConfigs } from './alter-configs.ts'
 import { includeListProblem } from './config-values.ts'
 import { syncableTopicConfigs } from './config-warnings.ts'

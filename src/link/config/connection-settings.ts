@@ -1,6 +1,6 @@
 /** Derives the settings of the source connection and the tunnel from link properties. */
 
-import { clientSettings, METADATA_AGE_MS_MAX } from '../../client/properties/client-settings.ts'
+import { clientSettings, METADATA_AGE_MS_MAX } from '../../kafka/client/properties/client-settings.ts'
 import { INBOUND_BOOTSTRAP, type SourceConnectionSettings, type TunnelSettings } from '../ports/index.ts'
 import type { LinkConfigs } from './link-configs.ts'
 import { isInbound, localProperties, opensTunnel } from './tunnel-configs.ts'

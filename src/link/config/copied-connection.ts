@@ -1,6 +1,6 @@
 /** Gives a new link the connection of an existing one, so that the caller needs none of its secrets. */
-import { connectionRows, identityRows } from '../../client/properties/client-config-rows.ts'
-import { securityRows } from '../../client/properties/security-config-rows.ts'
+import { connectionRows, identityRows } from '../../kafka/client/properties/client-config-rows.ts'
+import { securityRows } from '../../kafka/client/properties/security-config-rows.ts'
 import { linkError } from '../api/errors.ts'
 import type { SecretBox } from '../ports/index.ts'
 import { parseLinkConfigs } from './link-configs.ts'

@@ -1,7 +1,7 @@
 /** The JAAS options that link validation reports as ignored, for each mechanism. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { securityWarnings } from '../../client/properties/security-checks.ts'
+import { securityWarnings } from '../../kafka/client/properties/security-checks.ts'
 
 const IAM = { 'sasl.login.callback.handler.class': 'software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler' }
 

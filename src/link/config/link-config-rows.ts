@@ -1,11 +1,5 @@
 /** The properties of a cluster link, one row each; parsing, listing and docs/generated read them. */
-import {
-  addressesRow,
-  clientConfigSynonyms,
-  connectionRows,
-  identityRows,
-  ms,
-} from '../../client/properties/client-config-rows.ts'
+
 import {
   booleanRow,
   type ConfigRow,
@@ -15,6 +9,13 @@ import {
   listRow,
   stringRow,
 } from '../../core/config-rows.ts'
+import {
+  addressesRow,
+  clientConfigSynonyms,
+  connectionRows,
+  identityRows,
+  ms,
+} from '../../kafka/client/properties/client-config-rows.ts'
 import { aclFiltersRow } from './acl-filters.ts'
 import { includeListProblem, prefixProblem, topicListProblem } from './config-values.ts'
 import { setsRow } from './consistency-configs.ts'

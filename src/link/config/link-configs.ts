@@ -1,11 +1,11 @@
 /** The configs of one link: validated text overrides, with typed values and defaults. */
 
-import { translateProperties } from '../../client/properties/client-properties.ts'
-import { checkedValue, type GivenProperty, listProblems } from '../../client/properties/property-checks.ts'
-import { incompleteSecurity, missingProtocol, securityWarnings } from '../../client/properties/security-checks.ts'
 import { ConfigValues } from '../../core/config-values.ts'
 import { OperationalError } from '../../core/errors.ts'
 import { printableLine } from '../../core/printable.ts'
+import { translateProperties } from '../../kafka/client/properties/client-properties.ts'
+import { checkedValue, type GivenProperty, listProblems } from '../../kafka/client/properties/property-checks.ts'
+import { incompleteSecurity, missingProtocol, securityWarnings } from '../../kafka/client/properties/security-checks.ts'
 import type { LinkConfigView } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
 import { isSealed, type SecretBox } from '../ports/index.ts'

@@ -1,6 +1,7 @@
 /** The names and errors of link properties, for the checks that they share with client properties. */
-import type { PropertySchema } from '../../client/properties/client-properties.ts'
+
 import type { OperationalError } from '../../core/errors.ts'
+import type { PropertySchema } from '../../kafka/client/properties/client-properties.ts'
 import { linkError } from '../api/errors.ts'
 import { type LinkConfigKey, linkConfigRows, linkConfigSynonyms } from './link-config-rows.ts'
 

@@ -1,5 +1,5 @@
 /** Decides what deletes the records of a mirror, in every mode. Pure. */
-import { type MirrorRetention, RETENTION_KEYS, retentionLimits } from '../../core/retention-limits.ts'
+import { type MirrorRetention, RETENTION_KEYS, retentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import type { DestinationTopicConfig } from '../ports/index.ts'
 
 export interface RetentionFacts {

@@ -1,6 +1,6 @@
 /** The link properties about recovery points and failovers, as the engine uses them. */
 
-import { CONNECT_OFFSETS, isMskConnectOffsets } from '../../core/connect-topics.ts'
+import { CONNECT_OFFSETS, isMskConnectOffsets } from '../../core/vocabulary/connect-topics.ts'
 import type { LinkConfigs } from './link-configs.ts'
 
 export const REWIND_KEY = 'consumer.offset.rewind.max.ms'

@@ -1,7 +1,8 @@
 /** The link properties of schema sync, and the rules between them. */
-import { ms } from '../../client/properties/client-config-rows.ts'
-import { sslRows } from '../../client/properties/security-config-rows.ts'
+
 import { booleanRow, intRow, stringRow } from '../../core/config-rows.ts'
+import { ms } from '../../kafka/client/properties/client-config-rows.ts'
+import { sslRows } from '../../kafka/client/properties/security-config-rows.ts'
 import { nameFiltersRow } from './name-filters.ts'
 
 type Overrides = ReadonlyMap<string, string>

@@ -1,8 +1,8 @@
 /** Security properties of a link, towards the remote cluster and (`local.`) towards the source behind a tunnel. */
 
-import { saslMechanismRows } from '../../client/properties/sasl-config-rows.ts'
-import { protocols, saslRows, securityRows, sslRows } from '../../client/properties/security-config-rows.ts'
 import { type ConfigRow, enumRow, stringRow } from '../../core/config-rows.ts'
+import { saslMechanismRows } from '../../kafka/client/properties/sasl-config-rows.ts'
+import { protocols, saslRows, securityRows, sslRows } from '../../kafka/client/properties/security-config-rows.ts'
 
 const text = (doc: string): ConfigRow<string> => stringRow({ doc })
 

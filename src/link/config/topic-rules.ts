@@ -1,6 +1,6 @@
 /** Which topics may be mirrored, under which names, which of their configs a link owns, and how it names groups. */
-import { CANARY_PREFIX } from '../../core/canary-names.ts'
-import { isMskConnectOffsets } from '../../core/connect-topics.ts'
+import { CANARY_PREFIX } from '../../core/vocabulary/canary-names.ts'
+import { isMskConnectOffsets } from '../../core/vocabulary/connect-topics.ts'
 import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
 import { isSelected, isSelectedFor, type NameFilter, parseNameFilters } from './name-filters.ts'

@@ -1,5 +1,5 @@
 /** The rules for the properties of source-initiated links. */
-import { incompleteSecurity, missingProtocol } from '../../client/properties/security-checks.ts'
+import { incompleteSecurity, missingProtocol } from '../../kafka/client/properties/security-checks.ts'
 
 type Overrides = ReadonlyMap<string, string>
 

@@ -1,6 +1,6 @@
 /** Decides once for a whole set whether its failover ends at the cut, or falls back. */
-import { mapAll } from '../../core/bounded-work.ts'
-import { sleep } from '../../core/clock.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import { sleep } from '../../core/async/clock.ts'
 import type { ReadableLog } from '../ports/index.ts'
 import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'

@@ -2,7 +2,7 @@
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { coded, type Warning } from '../../core/warnings.ts'
+import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 import { linkError } from '../api/errors.ts'
 import { SETS_KEY, setsOf } from '../config/consistency-configs.ts'
 import { canBeCut, cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'

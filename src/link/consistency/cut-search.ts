@@ -2,7 +2,7 @@
  * One unbroken search for the cuts of a set: reads the source's high watermarks, and gives the finder every batch since
  * the search began. After any discontinuity a new search begins, so nothing of it has to be stored.
  */
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import { counted } from '../../core/counted.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'

@@ -3,7 +3,7 @@
  * sets the groups. The handover between the two writes the markers. Every step can be repeated.
  */
 import { dirname } from 'node:path'
-import { mapAll, mapBounded } from '../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../core/async/bounded-work.ts'
 import { listed } from '../../core/listed.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'

@@ -1,7 +1,7 @@
 /** When a consistency set gives up its cut, and when it must keep it. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { HeldTopics } from '../../replica/held-topics.ts'
+import { HeldTopics } from '../../broker/replica/held-topics.ts'
 import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
 import { linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'

@@ -1,9 +1,9 @@
 /** The consistency sets of one link on this node: their periodic task, and their state for the views. */
-import { mapAll } from '../../core/bounded-work.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
 import { durationText } from '../../core/duration-text.ts'
-import { type Condition, condition } from '../../core/health-reasons.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { type Condition, condition } from '../../core/vocabulary/health-reasons.ts'
 import type { ConsistencySetView } from '../api/consistency-api.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import type { TaskError } from '../api/statuses.ts'

@@ -2,14 +2,14 @@
  * Reads the commits of a set's groups from the source's `__consumer_offsets`. OffsetFetch would not tell to which
  * transaction an offset belongs.
  */
-import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
-import { mapAll } from '../../core/bounded-work.ts'
-import { type PartitionEnd, partitionOf } from '../../core/cluster-metadata.ts'
-import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
-import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import { recordsIn } from '../../protocol/batches/records-of.ts'
-import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
-import { decodeRecordKey, decodeRecordValue } from '../../protocol/coordinator-records/registry.ts'
+import { partitionForKey } from '../../broker/coordinator/runtime/key-partition.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import { type PartitionEnd, partitionOf } from '../../core/vocabulary/cluster-metadata.ts'
+import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
+import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
+import { OffsetCommitKey, OffsetCommitValue } from '../../kafka/protocol/coordinator-records/group-01-offset-commit.ts'
+import { decodeRecordKey, decodeRecordValue } from '../../kafka/protocol/coordinator-records/registry.ts'
 import { type IsolationLevel, type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutFinder, OffsetCommit } from './cut-finder.ts'
 import { outlineOf } from './outlines.ts'

@@ -3,8 +3,8 @@
  * collects them. No record is decoded, and nothing is read from disk.
  */
 import type { Uuid } from '../../core/uuid.ts'
-import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
-import { controlRecordAt } from '../../protocol/batches/control-batch.ts'
+import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { controlRecordAt } from '../../kafka/protocol/batches/control-batch.ts'
 import type { BatchOutline, OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'

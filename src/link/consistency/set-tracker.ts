@@ -1,8 +1,8 @@
 /** The link coordinator's rounds for one consistency set: decides when its mirrors are held back, and stores its cuts. */
 import { isDeepStrictEqual } from 'node:util'
+import { withDeadline, within } from '../../core/async/time-limit.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
-import { withDeadline, within } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import { HOLD_KEY } from '../config/consistency-configs.ts'

@@ -2,8 +2,8 @@
 import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { systemClock } from '../../core/clock.ts'
-import type { EndsQuery } from '../../core/cluster-metadata.ts'
+import { systemClock } from '../../core/async/clock.ts'
+import type { EndsQuery } from '../../core/vocabulary/cluster-metadata.ts'
 import { SourceReader } from './source-reader.ts'
 
 /** `epochs` are those of the three ListOffsets responses, and of the Metadata response. */

@@ -2,10 +2,10 @@
  * Reads the source's high watermarks for one set. It outlives the searches, so that it notices an unclean election
  * between two of them.
  */
-import { mapAll } from '../../core/bounded-work.ts'
-import type { Clock } from '../../core/clock.ts'
-import { type PartitionEnd, partitionOf, type SourceTopic } from '../../core/cluster-metadata.ts'
-import { withDeadline } from '../../core/time-limit.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import { withDeadline } from '../../core/async/time-limit.ts'
+import { type PartitionEnd, partitionOf, type SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { isPrefix, selectsTopic } from '../config/consistency-configs.ts'
 import { isNeverMirrored } from '../config/topic-rules.ts'
 import { isSameTopicId } from '../mirror/partition/topic-identity.ts'

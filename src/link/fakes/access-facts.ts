@@ -1,6 +1,11 @@
 /** Short forms of the facts that the comparison of access takes. */
-import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../metadata/acl.ts'
-import { AclOperation, type AclOperationName, AclResource, type AclResourceName } from '../../metadata/authorizer.ts'
+import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../broker/metadata/acl.ts'
+import {
+  AclOperation,
+  type AclOperationName,
+  AclResource,
+  type AclResourceName,
+} from '../../broker/metadata/authorizer.ts'
 import type { UsedResource } from '../comparison/compare-access.ts'
 import type { AccessFacts, AclBinding } from '../ports/index.ts'
 

@@ -1,5 +1,5 @@
 /** Delays the requests to a fake source by the round trips that they take at a Kafka cluster. */
-import { type Clock, sleep } from '../../core/clock.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
 import type { SourceAdmin, SourceCluster } from '../ports/index.ts'
 import type { FakeSource } from './fake-source.ts'
 

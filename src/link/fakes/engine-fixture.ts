@@ -3,7 +3,7 @@
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import type { CreateLinkRequest } from '../api/engine-api.ts'
 import { Engine } from '../engine.ts'
 import { CrashingProcess } from './crashing-process.ts'

@@ -3,9 +3,9 @@
  * them.
  */
 
-import { checkReplacement, type TruncationEvidence } from '../../core/evidence.ts'
+import { type KafkaReplicas, producerHandOver } from '../../adapters/destination/producer-hand-over.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
-import { type KafkaReplicas, producerHandOver } from '../../destination/producer-hand-over.ts'
+import { checkReplacement, type TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import { aclText } from '../ports/acl-names.ts'
 import {
   type AclBinding,

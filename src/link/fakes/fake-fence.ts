@@ -4,7 +4,7 @@
  */
 
 import type { Uuid } from '../../core/uuid.ts'
-import { coded } from '../../core/warnings.ts'
+import { coded } from '../../core/vocabulary/warnings.ts'
 import type {
   AclBinding,
   DestinationAdapter,

@@ -1,8 +1,8 @@
 /**
  * Groups of clusters in memory: what they have, and whether they have members; FakeCluster and FakeSource keep them.
  */
-import type { GroupConfigResult, GroupConfigResults } from '../../core/group-config-result.ts'
-import type { GroupMember } from '../../core/group-members.ts'
+import type { GroupConfigResult, GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
+import type { GroupMember } from '../../core/vocabulary/group-members.ts'
 import {
   type DestinationGroup,
   type DestinationGroups,

@@ -1,8 +1,9 @@
 /** The real hold-back of a node over the partitions of a fake cluster, and the exports of the records that it drops. */
+
+import { HeldTopics } from '../../broker/replica/held-topics.ts'
+import type { Hold } from '../../broker/replica/leading/hold-back.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { HeldTopics } from '../../replica/held-topics.ts'
-import type { Hold } from '../../replica/leading/hold-back.ts'
 import type { ExportedTail, TailExports } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 import type { FakePartition } from './fake-mirror-log.ts'

@@ -1,20 +1,30 @@
 /** A mirror log in memory that loses what was not flushed when its process is killed. */
 
-import { checkStart, checkTruncation, type StartEvidence, type TruncationEvidence } from '../../core/evidence.ts'
-import type { LostRange } from '../../core/lost-range.ts'
-import type { RetentionLimits } from '../../core/retention-limits.ts'
-import { isAmong, type TransactionId } from '../../core/transaction-id.ts'
-import type { KafkaLog, LockstepLog } from '../../destination/producer-logs.ts'
-import { retryingProducerIds } from '../../log/forwarded-producers.ts'
-import { ProducerState } from '../../log/producer-state.ts'
-import { BatchCursor } from '../../protocol/batches/batch-cursor.ts'
-import { type BatchHeader, isControl, isTransactional, readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import { batchesIn, bytesOfBatch, completeBytes } from '../../protocol/batches/batch-iteration.ts'
-import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
-import { isForwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
-import { buildResetMarker, hasProducerState } from '../../protocol/batches/reset-marker.ts'
-import { restampBatch } from '../../protocol/batches/restamp-batch.ts'
-import { type Hold, HoldBack } from '../../replica/leading/hold-back.ts'
+import type { KafkaLog, LockstepLog } from '../../adapters/destination/producer-logs.ts'
+import { retryingProducerIds } from '../../broker/log/forwarded-producers.ts'
+import { ProducerState } from '../../broker/log/producer-state.ts'
+import { type Hold, HoldBack } from '../../broker/replica/leading/hold-back.ts'
+import {
+  checkStart,
+  checkTruncation,
+  type StartEvidence,
+  type TruncationEvidence,
+} from '../../core/vocabulary/evidence.ts'
+import type { LostRange } from '../../core/vocabulary/lost-range.ts'
+import type { RetentionLimits } from '../../core/vocabulary/retention-limits.ts'
+import { isAmong, type TransactionId } from '../../core/vocabulary/transaction-id.ts'
+import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import {
+  type BatchHeader,
+  isControl,
+  isTransactional,
+  readBatchHeader,
+} from '../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn, bytesOfBatch, completeBytes } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
+import { isForwardedProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
+import { buildResetMarker, hasProducerState } from '../../kafka/protocol/batches/reset-marker.ts'
+import { restampBatch } from '../../kafka/protocol/batches/restamp-batch.ts'
 import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState, OpenTransaction } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
 

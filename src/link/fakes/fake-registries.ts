@@ -1,5 +1,5 @@
 /** Two schema registries behind the port of schema sync. A subject is its number of versions. */
-import { abortable } from '../../core/abort.ts'
+import { abortable } from '../../core/async/abort.ts'
 import {
   type OpenSchemaSync,
   SchemaSyncError,

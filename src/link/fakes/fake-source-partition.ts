@@ -1,7 +1,7 @@
 /** One partition of the source in memory; tests change it as they like. */
-import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import { abortedBatchesOf } from '../../protocol/batches/committed-batches.ts'
-import { fetchCommitted, type IndexedAbort } from '../../protocol/batches/fakes/random-log.ts'
+import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
+import { abortedBatchesOf } from '../../kafka/protocol/batches/committed-batches.ts'
+import { fetchCommitted, type IndexedAbort } from '../../kafka/protocol/batches/fakes/random-log.ts'
 import type { EpochEnd, SourceTransaction } from '../ports/index.ts'
 
 export class FakeSourcePartition {

@@ -1,12 +1,12 @@
 /** The source cluster in memory; its fetcher hands over what the topics hold whenever a test says so. */
 
-import { abortable } from '../../core/abort.ts'
-import type { Clock } from '../../core/clock.ts'
-import type { GroupMember } from '../../core/group-members.ts'
+import { abortable } from '../../core/async/abort.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import { SilenceWatch } from '../../core/silence-watch.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
-import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
-import { committedBatches } from '../../protocol/batches/committed-batches.ts'
+import type { GroupMember } from '../../core/vocabulary/group-members.ts'
+import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
+import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import {
   type ClusterAcls,
   type EpochEnd,

@@ -3,12 +3,12 @@
  * bidirectional links do.
  */
 
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { Engine } from '../engine.ts'
 import type { ExportedTail, GroupOffset, SourceCluster, TailExports } from '../ports/index.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'

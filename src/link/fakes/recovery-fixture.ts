@@ -1,5 +1,5 @@
 /** A job at the source that reads `orders` and writes `invoices`, and a link that mirrors both and syncs its group. */
-import type { MirrorActionOptions } from '../../core/mirror-actions.ts'
+import type { MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from './engine-fixture.ts'
 import type { FakeSourcePartition } from './fake-source-partition.ts'

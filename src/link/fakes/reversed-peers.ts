@@ -1,5 +1,5 @@
 /** Two linked clusters with mirrors that are reversed, and words about them; for tests of reverses. */
-import type { MirrorAction } from '../../core/mirror-actions.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, mirrorRequest } from './engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from './peer-clusters.ts'

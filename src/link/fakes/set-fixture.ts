@@ -1,5 +1,5 @@
 /** A job at the source that turns `orders` into `invoices` in transactions, and a link with a consistency set for it. */
-import type { MirrorActionOptions } from '../../core/mirror-actions.ts'
+import type { MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorRow, ConsistencySetView } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'

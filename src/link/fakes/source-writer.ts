@@ -1,9 +1,9 @@
 /** Writes transactions and offset commits to a fake source, which then reports them as a broker would. */
-import { partitionForKey } from '../../coordinator/runtime/key-partition.ts'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
-import { OffsetCommitKey, OffsetCommitValue } from '../../protocol/coordinator-records/group-01-offset-commit.ts'
-import { encodeRecordKey, encodeRecordValue } from '../../protocol/coordinator-records/registry.ts'
+import { partitionForKey } from '../../broker/coordinator/runtime/key-partition.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
+import { OffsetCommitKey, OffsetCommitValue } from '../../kafka/protocol/coordinator-records/group-01-offset-commit.ts'
+import { encodeRecordKey, encodeRecordValue } from '../../kafka/protocol/coordinator-records/registry.ts'
 import type { FakeSource } from './fake-source.ts'
 import type { FakeSourcePartition } from './fake-source-partition.ts'
 

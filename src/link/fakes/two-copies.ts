@@ -2,8 +2,8 @@
  * Two copies of a partition in memory that are compared batch by batch, with a count of the questions; for tests of
  * where they part.
  */
-import type { Random } from '../../core/random.ts'
-import { readBatchHeader } from '../../protocol/batches/batch-header.ts'
+import type { Random } from '../../core/async/random.ts'
+import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
 import type { BothCopies } from '../mirror/partition/compare-batches.ts'
 import type { MirrorLogState } from '../ports/index.ts'
 import { batchAt } from './engine-fixture.ts'

@@ -3,7 +3,7 @@
  * other has read of the state can be held back.
  */
 
-import { sleep } from '../../core/clock.ts'
+import { sleep } from '../../core/async/clock.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'

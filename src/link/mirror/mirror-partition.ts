@@ -1,12 +1,12 @@
 /** The third stage of the pipeline: appends one partition's fetch responses to its mirror log. */
 
-import { Backoff } from '../../core/backoff.ts'
-import type { Clock } from '../../core/clock.ts'
+import { Backoff } from '../../core/async/backoff.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import type { Random } from '../../core/async/random.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Random } from '../../core/random.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
-import { committedBatches } from '../../protocol/batches/committed-batches.ts'
+import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import {
   type EpochEnd,
   type FetchedBatches,

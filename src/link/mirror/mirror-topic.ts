@@ -1,13 +1,13 @@
 /** Starts and stops the partitions of one mirror topic on this node, according to the mirror's record. */
 
-import { Backoff } from '../../core/backoff.ts'
-import { type Clock, sleep } from '../../core/clock.ts'
+import { Backoff } from '../../core/async/backoff.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
+import type { Random } from '../../core/async/random.ts'
+import type { Suspensions } from '../../core/async/suspensions.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Random } from '../../core/random.ts'
-import type { Suspensions } from '../../core/suspensions.ts'
-import { isForwardedBy } from '../../protocol/batches/forwarded-producer-id.ts'
+import { isForwardedBy } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
 import { type HeldRange, heldRanges } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'

@@ -1,9 +1,9 @@
 /** Caches other nodes' reports on the partitions that they lead. The link coordinator polls them for the views. */
-import type { Clock, Timer } from '../../core/clock.ts'
+import type { Clock, Timer } from '../../core/async/clock.ts'
+import { Suspensions } from '../../core/async/suspensions.ts'
+import { withDeadline } from '../../core/async/time-limit.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { Suspensions } from '../../core/suspensions.ts'
-import { withDeadline } from '../../core/time-limit.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ClusterNodes, PartitionReport, RecentWriters } from '../api/node-api.ts'
 import { boundedLagMs } from './partition/lag-clock.ts'

@@ -2,8 +2,9 @@
  * Lets the link coordinator stop or hold fetching on other nodes, and keeps their reports. It does nothing in a cluster
  * without other nodes.
  */
+
+import { within } from '../../core/async/time-limit.ts'
 import { messageOf } from '../../core/errors.ts'
-import { within } from '../../core/time-limit.ts'
 import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import type { MirrorRef, OutlineRequest, PartitionOutline, PartitionReport } from '../api/node-api.ts'
 import { NodeReports, type NodeReportsOptions } from './node-reports.ts'

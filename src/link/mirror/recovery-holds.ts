@@ -1,6 +1,7 @@
 /** What the stored recovery points of a link hold back in its mirrors. Every node reads that from the replayed state. */
-import { isRepartitionTopic } from '../../core/repartition-topics.ts'
+
 import type { Uuid } from '../../core/uuid.ts'
+import { isRepartitionTopic } from '../../core/vocabulary/repartition-topics.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { isProgressTopic, REWIND_KEY } from '../config/recovery-configs.ts'
 import type { DesiredState } from '../state/desired-state.ts'

@@ -2,10 +2,10 @@
  * Tracks the errors of a whole source topic that are retried until a deadline. Their start times are durable, so that a
  * restart does not reset the deadline.
  */
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import { WakeLoop } from '../../core/async/wake-loop.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { WakeLoop } from '../../core/wake-loop.ts'
 import type { SourceCluster, TransientFetchError } from '../ports/index.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

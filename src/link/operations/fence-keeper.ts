@@ -3,12 +3,12 @@
  * partitions were reassigned away from the Lockstep nodes. Runs while this node is the link coordinator.
  */
 
-import { mapBounded } from '../../core/bounded-work.ts'
-import type { Timer } from '../../core/clock.ts'
+import { mapBounded } from '../../core/async/bounded-work.ts'
+import type { Timer } from '../../core/async/clock.ts'
+import { scanPeriodMs } from '../../core/async/scan-period.ts'
+import { WakeLoop } from '../../core/async/wake-loop.ts'
 import { messageOf } from '../../core/errors.ts'
-import { scanPeriodMs } from '../../core/scan-period.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { WakeLoop } from '../../core/wake-loop.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { IncidentKind } from '../mirror/partition/partition-metrics.ts'
 import type { FenceAcl } from '../ports/index.ts'

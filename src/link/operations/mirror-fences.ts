@@ -2,8 +2,9 @@
  * Provides the rest of the node with the write fences of mirrors. Every node can query them, and the link coordinator
  * also maintains them.
  */
-import type { BoundedRetention, RetentionRefusal } from '../../core/retention-limits.ts'
+
 import type { Uuid } from '../../core/uuid.ts'
+import type { BoundedRetention, RetentionRefusal } from '../../core/vocabulary/retention-limits.ts'
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
 import type { FenceKind } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'

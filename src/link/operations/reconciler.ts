@@ -1,9 +1,9 @@
 /** Brings the running links in line with the desired state after every change of state, topics or link health. */
 
-import { Backoff } from '../../core/backoff.ts'
-import type { Timer } from '../../core/clock.ts'
+import { Backoff } from '../../core/async/backoff.ts'
+import type { Timer } from '../../core/async/clock.ts'
+import { Phases } from '../../core/async/phases.ts'
 import { messageOf } from '../../core/errors.ts'
-import { Phases } from '../../core/phases.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { LinkRuntime } from '../runtime/link-runtime.ts'
 import { linkQueue, type OperationContext, topicNameQueue } from '../runtime/operation-context.ts'

@@ -1,7 +1,7 @@
 /** The data path of a destination. Every node that mirrors a partition uses it, not only the link coordinator. */
 
-import type { StartEvidence, TruncationEvidence } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import type { LogSupervisor, MirrorLogState, NodeLog } from './logs.ts'
 
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'

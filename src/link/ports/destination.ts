@@ -1,14 +1,14 @@
 /**
- * The local cluster. An adapter in `src/destination` describes it by what it can do: an optional member is a capability
+ * The local cluster. An adapter in `src/adapters/destination` describes it by what it can do: an optional member is a capability
  * that some destinations lack. Every node reads through `Destination`, and only the link coordinator gets
  * `DestinationAdmin`.
  */
 
-import type { GroupConfigResults } from '../../core/group-config-result.ts'
-import type { Condition, HealthCode } from '../../core/health-reasons.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { TopicHold } from '../../core/visible-end.ts'
-import type { Warning } from '../../core/warnings.ts'
+import type { GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
+import type { Condition, HealthCode } from '../../core/vocabulary/health-reasons.ts'
+import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { AccessFacts } from './access-ports.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'

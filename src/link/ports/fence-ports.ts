@@ -1,6 +1,7 @@
 /** A destination's optional write fence in the cluster, and its takeover of an ordinary topic. */
-import type { ReplacementEvidence } from '../../core/evidence.ts'
+
 import type { Uuid } from '../../core/uuid.ts'
+import type { ReplacementEvidence } from '../../core/vocabulary/evidence.ts'
 import type { AclBinding } from './acl-ports.ts'
 import type { ReleaseChecks } from './refused-configs.ts'
 import type { AbortedTransactions } from './transaction-ports.ts'

@@ -1,7 +1,7 @@
 /** The port between the fetcher of a source and a mirror partition. */
 
-import type { SourceFailure } from '../../core/source-error.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { SourceFailure } from '../../core/vocabulary/source-error.ts'
 
 /** Where the source's data of an epoch ends; epoch and endOffset are -1 when the source does not know the epoch. */
 export interface EpochEnd {

@@ -1,7 +1,7 @@
 /** The ports for the groups of the source and of this cluster. */
-import type { GroupConfigResults } from '../../core/group-config-result.ts'
-import type { GroupMember, GroupMembership } from '../../core/group-members.ts'
-import type { SourceError } from '../../core/source-error.ts'
+import type { GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
+import type { GroupMember, GroupMembership } from '../../core/vocabulary/group-members.ts'
+import type { SourceError } from '../../core/vocabulary/source-error.ts'
 
 /** A group of the source. */
 export interface SourceGroup {

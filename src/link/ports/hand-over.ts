@@ -3,12 +3,12 @@
  * results.
  */
 
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import type { Phase } from '../../core/async/phases.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Phase } from '../../core/phases.ts'
-import type { TransactionId } from '../../core/transaction-id.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { Warning } from '../../core/warnings.ts'
+import type { TransactionId } from '../../core/vocabulary/transaction-id.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { FenceAcl } from './fence-ports.ts'
 import type { ReadableLog } from './logs.ts'
 

@@ -1,10 +1,10 @@
 /** Everything that the link engine needs from outside. Adapters import only this file. */
 
-export * from '../../core/cluster-metadata.ts'
 export * from '../../core/secret-box.ts'
-export * from '../../core/source-error.ts'
-export * from '../../core/tail-export.ts'
-export * from '../../core/transaction-id.ts'
+export * from '../../core/vocabulary/cluster-metadata.ts'
+export * from '../../core/vocabulary/source-error.ts'
+export * from '../../core/vocabulary/tail-export.ts'
+export * from '../../core/vocabulary/transaction-id.ts'
 export * from './access-ports.ts'
 export { coversName, formatAcl } from './acl-names.ts'
 export * from './acl-ports.ts'

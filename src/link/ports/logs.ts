@@ -1,6 +1,6 @@
 /** The partition logs of the local cluster. What a log offers depends on which broker leads the partition. */
-import type { LostRange } from '../../core/lost-range.ts'
-import type { RetentionLimits } from '../../core/retention-limits.ts'
+import type { LostRange } from '../../core/vocabulary/lost-range.ts'
+import type { RetentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import type { OpenTransaction } from './transaction-ports.ts'
 
 export interface MirrorLogState {

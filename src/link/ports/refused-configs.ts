@@ -1,8 +1,8 @@
 /** The topic configs that a destination refuses when a write fence is removed, and the words for them. */
 
-import { RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { coded, type Warning } from '../../core/warnings.ts'
+import { RETENTION_KEYS } from '../../core/vocabulary/retention-limits.ts'
+import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 
 /** The values are effective ones, whether or not the topic has an override. */
 export interface RefusedConfig {

@@ -1,7 +1,13 @@
-/** The remote cluster of a link. `src/source` implements it. */
+/** The remote cluster of a link. `src/adapters/source` implements it. */
 
-import type { EndsQuery, OffsetSpec, SourceBroker, SourceTopic, TopicEnds } from '../../core/cluster-metadata.ts'
-import type { ForwardedBatch, ForwardResult } from '../../core/produce-forwarding.ts'
+import type {
+  EndsQuery,
+  OffsetSpec,
+  SourceBroker,
+  SourceTopic,
+  TopicEnds,
+} from '../../core/vocabulary/cluster-metadata.ts'
+import type { ForwardedBatch, ForwardResult } from '../../core/vocabulary/produce-forwarding.ts'
 import type { ClientQuota, ScramUsers } from './access-ports.ts'
 import type { AclBinding, ClusterAcls } from './acl-ports.ts'
 import type { IsolationLevel } from './appender.ts'

@@ -1,6 +1,6 @@
 /** The connection settings that a link passes to its source. */
 
-import type { ClientSettings } from '../../client/properties/client-settings.ts'
+import type { ClientSettings } from '../../kafka/client/properties/client-settings.ts'
 import type { IsolationLevel } from './appender.ts'
 
 /** The parsed link properties that concern connections. */

@@ -1,5 +1,5 @@
 /** The results of probes and preflights, which check the source cluster itself. */
-import type { SourceError } from '../../core/source-error.ts'
+import type { SourceError } from '../../core/vocabulary/source-error.ts'
 
 /** The result of a successful probe. */
 export interface SourceProbe {

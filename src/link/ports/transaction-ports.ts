@@ -1,5 +1,5 @@
 /** Open transactions in a mirror's log and in a source partition. */
-import type { SourceError } from '../../core/source-error.ts'
+import type { SourceError } from '../../core/vocabulary/source-error.ts'
 
 export interface OpenTransaction {
   readonly producerId: bigint

@@ -1,5 +1,5 @@
 /** The port for source-initiated links, whose Kafka requests travel over connections that the source site opens. */
-import type { SourceError } from '../../core/source-error.ts'
+import type { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { SourceConnectionSettings } from './source-settings.ts'
 
 /** The only bootstrap server of an INBOUND link. It stands for any source broker, and is never resolved. */

@@ -1,9 +1,9 @@
 /** Forwards the batches of one mirror on this node: its route, its batches in flight, and the source's refusals. */
 import { LimitedWarning } from '../../core/limited-warning.ts'
-import type { ForwardingRoute, ForwardResult } from '../../core/produce-forwarding.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { producerIdAt } from '../../protocol/batches/batch-layout.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import type { ForwardingRoute, ForwardResult } from '../../core/vocabulary/produce-forwarding.ts'
+import { producerIdAt } from '../../kafka/protocol/batches/batch-layout.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import { holdsForwarding } from '../state/forwarding-hold.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'

@@ -1,6 +1,7 @@
 /** Routes the Produce requests that this node receives for mirrors. The broker calls it through its port. */
-import type { ForwardingRoute, ProduceForwarding } from '../../core/produce-forwarding.ts'
+
 import type { Uuid } from '../../core/uuid.ts'
+import type { ForwardingRoute, ProduceForwarding } from '../../core/vocabulary/produce-forwarding.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { admitsWriters, isBecomingMirror } from '../state/fenced-mirror.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'

@@ -1,9 +1,9 @@
 /** Periodically requests the id of a link's remote cluster. The results determine the link's state and error. */
-import { Backoff } from '../../core/backoff.ts'
-import type { Clock, Timer } from '../../core/clock.ts'
+import { Backoff } from '../../core/async/backoff.ts'
+import type { Clock, Timer } from '../../core/async/clock.ts'
+import type { Random } from '../../core/async/random.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Random } from '../../core/random.ts'
 import { type SourceCluster, SourceError, type SourceFailure, type SourceProbe } from '../ports/index.ts'
 import { afterFailedProbe, healthyLink, type LinkHealth, partlyReached } from '../state/link-health.ts'
 

@@ -1,8 +1,8 @@
 /** Runs one link on this node: its source connection, probe, tasks and mirrors. The reconciler drives it. */
 
+import { SerialQueue } from '../../core/async/serial-queue.ts'
+import { Suspensions } from '../../core/async/suspensions.ts'
 import { LimitedWarning } from '../../core/limited-warning.ts'
-import { SerialQueue } from '../../core/serial-queue.ts'
-import { Suspensions } from '../../core/suspensions.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { TaskName } from '../api/task-rows.ts'
 import { connectionSettings, tunnelSettings } from '../config/connection-settings.ts'

@@ -2,7 +2,7 @@
  * Serves calls from a link coordinator on another node: stops or holds fetching on this node, and reports its
  * partitions.
  */
-import type { Timer } from '../../core/clock.ts'
+import type { Timer } from '../../core/async/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
   FetchingHold,

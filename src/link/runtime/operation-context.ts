@@ -1,6 +1,6 @@
 /** The context that the engine gives to operations, and the lookups that most of them start with. */
 
-import type { Warning } from '../../core/warnings.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import { linkError } from '../api/errors.ts'
 import { NotLinkCoordinator, type SourceCluster, SourceError } from '../ports/index.ts'
 import { linkErrorOf } from '../state/link-health.ts'

@@ -1,5 +1,5 @@
 /** The creations of mirror topics that wait for the destination's mutation quota, in the order of their arrival. */
-import { type Clock, sleep } from '../../core/clock.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
 import { listed } from '../../core/listed.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'

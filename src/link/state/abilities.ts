@@ -1,7 +1,7 @@
 /** What follows from the optional abilities of the destination: which link properties and steps it supports. */
 
-import type { TruncationEvidence } from '../../core/evidence.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import { linkError } from '../api/errors.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'

@@ -1,7 +1,7 @@
 /** Group commit, queues per key and bounded work. */
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { mapBounded } from '../../core/bounded-work.ts'
+import { mapBounded } from '../../core/async/bounded-work.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import type { StateLog, StateRecord } from '../ports/index.ts'
 import { KeyedQueues } from './keyed-queues.ts'

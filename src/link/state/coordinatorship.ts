@@ -2,12 +2,12 @@
  * Tracks whether this node is the link coordinator. It replays the state, takes over when this node leads the state
  * topic, and detects the end of the term.
  */
-import { Backoff } from '../../core/backoff.ts'
-import { type Clock, sleep } from '../../core/clock.ts'
+import { Backoff } from '../../core/async/backoff.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
+import type { Random } from '../../core/async/random.ts'
+import { WakeLoop } from '../../core/async/wake-loop.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Random } from '../../core/random.ts'
-import { WakeLoop } from '../../core/wake-loop.ts'
 import type { StateLog, StateRecord } from '../ports/index.ts'
 import type { StateJournal } from './state-journal.ts'
 

@@ -1,6 +1,6 @@
 /** What the stored cuts hold back in the mirrors. Every node reads that from the replayed state. */
 import type { Uuid } from '../../core/uuid.ts'
-import type { TopicHold } from '../../core/visible-end.ts'
+import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
 import type { DesiredState } from './desired-state.ts'
 import type { MirrorId } from './mirror-changes.ts'
 import type { CutPartition, CutRecord, CutTopic } from './records/cut-record.ts'

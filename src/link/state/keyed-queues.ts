@@ -1,5 +1,5 @@
 /** One serial queue per key, kept only while it has work. It serializes the operations on one mirror or link. */
-import { SerialQueue } from '../../core/serial-queue.ts'
+import { SerialQueue } from '../../core/async/serial-queue.ts'
 
 export class KeyedQueues {
   readonly #queues = new Map<string, SerialQueue>()

@@ -1,7 +1,7 @@
 /** Recovery points compare serials, so those must grow in the order in which topics durably become mirrors. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { systemClock } from '../../core/clock.ts'
+import { systemClock } from '../../core/async/clock.ts'
 import { sampleMirror } from '../fakes/sample-records.ts'
 import type { StateLog, StateRecord } from '../ports/index.ts'
 import { DesiredState } from './desired-state.ts'

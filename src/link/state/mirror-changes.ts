@@ -1,6 +1,6 @@
 /** Durable changes of mirror records, one at a time per mirror: read what is replayed, decide, append. */
 
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
 import type { StateRecord } from '../ports/index.ts'

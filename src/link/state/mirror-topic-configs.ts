@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { isRaisedSegmentBytes } from '../../core/raised-segment-bytes.ts'
-import { keepsLess, type MirrorRetention, RETENTION_KEYS } from '../../core/retention-limits.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { isRaisedSegmentBytes } from '../../core/vocabulary/raised-segment-bytes.ts'
+import { keepsLess, type MirrorRetention, RETENTION_KEYS } from '../../core/vocabulary/retention-limits.ts'
 import { isSetByOperator, mirrorRetention, type RetentionFacts } from '../config/mirror-retention.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'

@@ -1,7 +1,7 @@
 /** The dependencies that all parts of the engine share. */
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import type { Random } from '../../core/async/random.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { Random } from '../../core/random.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { OtherNodes } from '../mirror/other-nodes.ts'
 import type { IncidentCounts } from '../mirror/partition/partition-metrics.ts'

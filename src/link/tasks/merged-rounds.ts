@@ -1,5 +1,5 @@
 /** Combines rounds: those of one sync that several tasks request, and those of different syncs. */
-import { mapAll } from '../../core/bounded-work.ts'
+import { mapAll } from '../../core/async/bounded-work.ts'
 import type { TaskError } from '../api/statuses.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 

@@ -1,6 +1,6 @@
 /** Runs one periodic task of a link, and keeps its errors and the time of its last success. */
 
-import type { Clock, Timer } from '../../core/clock.ts'
+import type { Clock, Timer } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { TaskError } from '../api/statuses.ts'

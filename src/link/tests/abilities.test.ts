@@ -4,8 +4,8 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { textsOf } from '../../core/warnings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
 import { StatusContents } from '../remote/status/status-contents.ts'

@@ -3,7 +3,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OperationalError } from '../../core/errors.ts'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { NotLinkCoordinator } from '../ports/index.ts'
 

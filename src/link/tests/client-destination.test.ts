@@ -2,10 +2,10 @@
 
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { condition } from '../../core/health-reasons.ts'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import { coded, textsOf } from '../../core/warnings.ts'
+import { condition } from '../../core/vocabulary/health-reasons.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { coded, textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { DestinationTopic, PlannedMirror } from '../ports/index.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'

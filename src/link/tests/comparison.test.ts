@@ -1,9 +1,9 @@
 /** The comparison of a mirror's records and groups with its source, in health, the dry runs and `verify`. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { SourceError } from '../../core/source-error.ts'
-import { textsOf } from '../../core/warnings.ts'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
 

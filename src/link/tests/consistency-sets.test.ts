@@ -1,7 +1,7 @@
 /** Which consistency sets a link accepts, and what it reports of their cuts. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
 import { makeDistant } from '../fakes/distant-source.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'

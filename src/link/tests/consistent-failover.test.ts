@@ -1,9 +1,9 @@
 /** How a failover, a promote and the deletion of a link end the mirrors of a consistency set. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
-import { decodeControlRecord } from '../../protocol/batches/control-batch.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../kafka/protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'

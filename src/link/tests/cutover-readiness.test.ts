@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { coded, textsOf } from '../../core/warnings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { coded, textsOf } from '../../core/vocabulary/warnings.ts'
 import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { CrashingProcess } from '../fakes/crashing-process.ts'

@@ -4,7 +4,7 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { CutoverRequest } from '../api/engine-api.ts'
 import type { EngineFixture } from '../fakes/engine-fixture.ts'
 import { commitAtSource, mirroring } from '../fakes/groups-fixture.ts'

@@ -1,7 +1,7 @@
 /** A failover estimates what it cannot know, and its report outlasts the response. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'

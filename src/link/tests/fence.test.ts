@@ -5,7 +5,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { decodeStatusRecord } from '../remote/status/status-codec.ts'
 import { StatusContents } from '../remote/status/status-contents.ts'

@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { writeOffsets } from '../fakes/fake-groups.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'

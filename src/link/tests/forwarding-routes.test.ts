@@ -2,9 +2,9 @@
 
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ForwardResult } from '../../core/produce-forwarding.ts'
-import { textsOf } from '../../core/warnings.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import type { ForwardResult } from '../../core/vocabulary/produce-forwarding.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { data, paused, replicaWith } from '../fakes/compacted-mirror.ts'
 import { SourceError } from '../ports/index.ts'
 

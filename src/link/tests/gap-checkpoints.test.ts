@@ -1,8 +1,8 @@
 /** Which interruptions of a mirror make it audit the next offset gap. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
-import { recordsOf } from '../../protocol/batches/records-of.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import { recordsOf } from '../../kafka/protocol/batches/records-of.ts'
 import { by, data, paused, replicaWith, watchReads } from '../fakes/compacted-mirror.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { FakeSourcePartition } from '../fakes/fake-source-partition.ts'

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { by, data, marker, paused, replicaWith } from '../fakes/compacted-mirror.ts'
 import type { EngineFixture } from '../fakes/engine-fixture.ts'
 

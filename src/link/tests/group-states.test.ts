@@ -2,9 +2,9 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { sleep } from '../../core/clock.ts'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { textsOf } from '../../core/warnings.ts'
+import { sleep } from '../../core/async/clock.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
 import { clampedOffset } from '../tasks/groups/plan-group.ts'

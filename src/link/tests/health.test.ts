@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { condition } from '../../core/health-reasons.ts'
+import { condition } from '../../core/vocabulary/health-reasons.ts'
 import type { NumberedEvent } from '../api/event-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { PartitionReplicas, Replication } from '../ports/index.ts'

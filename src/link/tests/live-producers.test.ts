@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, type EngineFixture } from '../fakes/engine-fixture.ts'
 import { mirroring, round } from '../fakes/groups-fixture.ts'

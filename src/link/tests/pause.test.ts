@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
 async function mirroring(configs: Record<string, string> = {}) {

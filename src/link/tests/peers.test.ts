@@ -4,7 +4,7 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'

@@ -4,8 +4,8 @@
  */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { textsOf } from '../../core/warnings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { EngineFixture } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
 

@@ -1,7 +1,7 @@
 /** The direct and forwarded traffic of a mirror whose partitions two nodes lead, in its view and in readiness. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { forwardedProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
 import { UNKNOWN_TRAFFIC } from '../api/traffic-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'

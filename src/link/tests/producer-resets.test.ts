@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
-import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { forwardedProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 
 /** Producers 4 and 9 can collide, and 9 has an open transaction. No broker holds id 5000. */

@@ -1,7 +1,7 @@
 /** Routine events on a link end no other application's protection, and lose no output without a warning. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'

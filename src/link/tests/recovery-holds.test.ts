@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'

@@ -2,8 +2,8 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
-import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'

@@ -1,7 +1,7 @@
 /** What a restore counts and forgets: records on their way when it began, markers, and the ends of an earlier time. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import { mirroredPeers, responded, runAction } from '../fakes/reversed-peers.ts'
 

@@ -5,10 +5,10 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Random } from '../../core/async/random.ts'
 import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
-import type { Random } from '../../core/random.ts'
-import { batchesIn } from '../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 

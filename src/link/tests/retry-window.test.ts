@@ -2,9 +2,9 @@
 
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
-import { buildBatch } from '../../protocol/batches/build-batch.ts'
-import { forwardedProducerId } from '../../protocol/batches/forwarded-producer-id.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import { forwardedProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import { decodeStateRecord, mirrorStateRecord } from '../state/records/record-codec.ts'

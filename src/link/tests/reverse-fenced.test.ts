@@ -5,8 +5,8 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../core/warnings.ts'
-import { buildEndMarker } from '../../protocol/batches/control-batch.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import type { PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { mirroredPeers, openTransaction, responded, runAction, states, writable } from '../fakes/reversed-peers.ts'

@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { textsOf } from '../../core/warnings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { LinkConfigs, parseLinkConfigs } from '../config/link-configs.ts'
 import { topicOfSubject } from '../config/schema-settings.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'

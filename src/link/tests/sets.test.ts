@@ -2,8 +2,8 @@
 
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
-import { textsOf } from '../../core/warnings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, syncing } from '../fakes/groups-fixture.ts'
 import { sampleMirror } from '../fakes/sample-records.ts'

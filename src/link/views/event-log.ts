@@ -1,5 +1,5 @@
 /** A bounded log of this node's numbered events, and its subscribers. The engine and the event sampler add to it. */
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import {
   type EventSubscription,
   type EventsApi,

@@ -3,9 +3,9 @@
  * that replace ACTIVE, and lag.
  */
 
-import type { Clock, Timer } from '../../core/clock.ts'
-import type { HealthCode } from '../../core/health-reasons.ts'
-import { scanPeriodMs } from '../../core/scan-period.ts'
+import type { Clock, Timer } from '../../core/async/clock.ts'
+import { scanPeriodMs } from '../../core/async/scan-period.ts'
+import type { HealthCode } from '../../core/vocabulary/health-reasons.ts'
 import type { LinkView, MirrorHealth, MirrorStatus } from '../api/engine-api.ts'
 import type { EventLog } from './event-log.ts'
 import type { LagSummary } from './lag-view.ts'

@@ -1,7 +1,7 @@
 /** The stored result of a link's failovers, in the form of their responses. */
 import type { Uuid } from '../../core/uuid.ts'
-import { type WarningCode, warningCodes } from '../../core/warning-codes.ts'
-import { coded } from '../../core/warnings.ts'
+import { type WarningCode, warningCodes } from '../../core/vocabulary/warning-codes.ts'
+import { coded } from '../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, FailoverView, GroupSyncState, MirrorLagView } from '../api/engine-api.ts'
 import { withFinalConsistency } from '../consistency/cut-report.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

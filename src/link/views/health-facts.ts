@@ -1,7 +1,7 @@
 /** Gathers what `mirrorHealth` decides from: the record, the metadata, the leaders' reports and the link's tasks. */
 
-import { type Condition, condition } from '../../core/health-reasons.ts'
-import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/mirror-actions.ts'
+import { type Condition, condition } from '../../core/vocabulary/health-reasons.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorHealth } from '../api/health-api.ts'
 import type { TaskError } from '../api/statuses.ts'
 import { taskRows, tasksWhere } from '../api/task-rows.ts'

@@ -1,5 +1,5 @@
 /** Samples the lag and throughput of links and mirrors on the link coordinator, for charts and catch-up estimates. */
-import type { Timer } from '../../core/clock.ts'
+import type { Timer } from '../../core/async/clock.ts'
 import type { CatchUpView, LagHistoryApi, LagSample } from '../api/engine-api.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

@@ -1,6 +1,6 @@
 /** The health of a link: the worst of its mirrors, and of what affects no mirror in particular. Pure. */
 
-import { condition, type HealthCode, healthLevels, healthReasons } from '../../core/health-reasons.ts'
+import { condition, type HealthCode, healthLevels, healthReasons } from '../../core/vocabulary/health-reasons.ts'
 import type { LinkView } from '../api/engine-api.ts'
 import type { LinkHealthReason, LinkHealthView, MirrorHealth } from '../api/health-api.ts'
 import { bySeverity, taskFailure } from './mirror-health.ts'

@@ -1,8 +1,8 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
 
 import { durationText } from '../../core/duration-text.ts'
-import { type Condition, type HealthCode, healthReasons } from '../../core/health-reasons.ts'
 import { listed } from '../../core/listed.ts'
+import { type Condition, type HealthCode, healthReasons } from '../../core/vocabulary/health-reasons.ts'
 import type { HealthReason, MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
 import type { BrokerReplica, PartitionReplicas, RateLimit } from '../ports/index.ts'

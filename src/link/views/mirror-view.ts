@@ -1,9 +1,9 @@
 /** Describes mirror topics for REST, from their records and a snapshot of their metrics. */
 
-import { healthReasons } from '../../core/health-reasons.ts'
-import { mirrorActions } from '../../core/mirror-actions.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { coded, warned } from '../../core/warnings.ts'
+import { healthReasons } from '../../core/vocabulary/health-reasons.ts'
+import { mirrorActions } from '../../core/vocabulary/mirror-actions.ts'
+import { coded, warned } from '../../core/vocabulary/warnings.ts'
 import type {
   AlterMirrorRow,
   LinkView,

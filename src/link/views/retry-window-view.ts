@@ -2,7 +2,7 @@
 
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { coded, type Warning } from '../../core/warnings.ts'
+import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 import { RETRY_WINDOW_KEY } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import type { DesiredState } from '../state/desired-state.ts'

@@ -1,6 +1,6 @@
 /** The calls between Lockstep nodes of a cluster as they travel, by name: what is asked, and what is answered. */
-import type { FinishRequest, FinishResult } from '../../destination/client/stop/finish-calls.ts'
-import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
+import type { FinishRequest, FinishResult } from '../../adapters/destination/client/stop/finish-calls.ts'
+import type { LogRequest, LogResult } from '../../adapters/destination/joined/node-log-calls.ts'
 import type {
   FetchingHold,
   MirrorRef,

@@ -2,10 +2,11 @@
  * Answers the calls of the link coordinator on another node: looks whether it is that, then asks the engine or the logs
  * of this node. Given to REST by the start of a joined node.
  */
+
+import type { FinishCalls } from '../../adapters/destination/client/stop/finish-calls.ts'
+import type { CoordinatorTerms } from '../../adapters/destination/joined/coordinator-terms.ts'
+import type { MirrorLogService } from '../../adapters/destination/joined/mirror-log-service.ts'
 import { messageOf } from '../../core/errors.ts'
-import type { FinishCalls } from '../../destination/client/stop/finish-calls.ts'
-import type { CoordinatorTerms } from '../../destination/joined/coordinator-terms.ts'
-import type { MirrorLogService } from '../../destination/joined/mirror-log-service.ts'
 import type { NodeEngine } from '../../link/api/node-api.ts'
 import type { NodeCallHandler } from '../../rest/ports.ts'
 import type { CallBodies, CallName, CallResponse } from './node-call-messages.ts'

@@ -2,15 +2,21 @@
 
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { systemClock } from '../../core/clock.ts'
-import type { Relay } from '../../destination/client/members/members.ts'
-import { CoordinatorTerms } from '../../destination/joined/coordinator-terms.ts'
-import { joinedView } from '../../destination/joined/joined-view.ts'
-import type { LogRequest } from '../../destination/joined/node-log-calls.ts'
+import type { Relay } from '../../adapters/destination/client/members/members.ts'
+import { CoordinatorTerms } from '../../adapters/destination/joined/coordinator-terms.ts'
+import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
+import type { LogRequest } from '../../adapters/destination/joined/node-log-calls.ts'
+import {
+  fakeId,
+  javaBroker,
+  joinedImage,
+  lockstepBroker,
+  partitionOn,
+} from '../../broker/metadata/fakes/joined-images.ts'
+import { lockstepEndpoint } from '../../broker/metadata/lockstep-nodes.ts'
+import { systemClock } from '../../core/async/clock.ts'
 import type { NodeEngine, PartitionReport } from '../../link/api/node-api.ts'
 import { NotLinkCoordinator } from '../../link/ports/index.ts'
-import { fakeId, javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../metadata/fakes/joined-images.ts'
-import { lockstepEndpoint } from '../../metadata/lockstep-nodes.ts'
 import { FakeEngine, fakeContext } from '../../rest/fakes/fake-engine.ts'
 import { buildRestApplication } from '../../rest/server.ts'
 import { NodeCallService } from './node-call-service.ts'

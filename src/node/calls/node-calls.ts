@@ -3,15 +3,15 @@
  * passed on, with the term in which it coordinates. Made by the start of a joined node.
  */
 
-import { abortable } from '../../core/abort.ts'
-import { mapBounded } from '../../core/bounded-work.ts'
+import type { Relay } from '../../adapters/destination/client/members/members.ts'
+import type { FinishRequest, FinishResult } from '../../adapters/destination/client/stop/finish-calls.ts'
+import type { ClusterView } from '../../adapters/destination/cluster-view.ts'
+import { nodeCallBatches } from '../../adapters/destination/joined/node-call-batches.ts'
+import type { LogRequest, LogResult } from '../../adapters/destination/joined/node-log-calls.ts'
+import { abortable } from '../../core/async/abort.ts'
+import { mapBounded } from '../../core/async/bounded-work.ts'
 import { fetchFailureOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { Relay } from '../../destination/client/members/members.ts'
-import type { FinishRequest, FinishResult } from '../../destination/client/stop/finish-calls.ts'
-import type { ClusterView } from '../../destination/cluster-view.ts'
-import { nodeCallBatches } from '../../destination/joined/node-call-batches.ts'
-import type { LogRequest, LogResult } from '../../destination/joined/node-log-calls.ts'
 import {
   type ClusterNodes,
   type FetchingHold,

@@ -2,9 +2,9 @@
 
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
+import { javaBroker, joinedImage, lockstepBroker } from '../../broker/metadata/fakes/joined-images.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
-import { joinedView } from '../../destination/joined/joined-view.ts'
-import { javaBroker, joinedImage, lockstepBroker } from '../../metadata/fakes/joined-images.ts'
 import { NodeForwarding } from './node-forwarding.ts'
 import { NodeSignatures } from './node-signatures.ts'
 

@@ -4,8 +4,8 @@
  */
 
 import { createHash, randomBytes } from 'node:crypto'
-import type { Clock } from '../../core/clock.ts'
-import type { ClusterView } from '../../destination/cluster-view.ts'
+import type { ClusterView } from '../../adapters/destination/cluster-view.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import {
   FORWARDED_HEADER,
   type ForwardedRequest,

@@ -1,7 +1,8 @@
 /** The node properties that apply only in client mode, beside the `destination.*` client properties. */
+
+import { topicNameProblem } from '../../broker/metadata/topic-names.ts'
 import { booleanRow, enumRow, intRow, stringRow } from '../../core/config-rows.ts'
 import { statusTopicName } from '../../link/index.ts'
-import { topicNameProblem } from '../../metadata/topic-names.ts'
 
 export const clientModeProperties = {
   'destination.principal': stringRow({

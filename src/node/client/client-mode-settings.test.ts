@@ -1,7 +1,7 @@
 /** The properties of a node in client mode. */
 import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { emptyImage } from '../../metadata/metadata-image.ts'
+import { emptyImage } from '../../broker/metadata/metadata-image.ts'
 import { loadSettings } from '../load-settings.ts'
 import type { NodeSettings } from '../settings.ts'
 import type { SettingsError } from '../settings-error.ts'

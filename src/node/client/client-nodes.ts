@@ -1,7 +1,8 @@
 /** The health, the metrics and the node list of client mode. All of them follow from the group of nodes. */
+
+import type { GroupNode } from '../../adapters/destination/client/members/assignment.ts'
+import type { Membership } from '../../adapters/destination/client/members/members.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import type { GroupNode } from '../../destination/client/members/assignment.ts'
-import type { Membership } from '../../destination/client/members/members.ts'
 import type { Engine } from '../../link/index.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Health, MetricsSource } from '../../rest/ports.ts'

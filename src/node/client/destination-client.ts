@@ -1,10 +1,11 @@
 /** Opens the Kafka client of a node in client mode, for a start and for `--check`. */
-import { KafkaClient } from '../../client/kafka-client.ts'
-import type { BrokerPoolOptions } from '../../client/pool/broker-pool.ts'
+
+import { stateTopicName } from '../../adapters/destination/state-topic.ts'
 import { messageOf } from '../../core/errors.ts'
-import { stateTopicName } from '../../destination/state-topic.ts'
+import { KafkaClient } from '../../kafka/client/kafka-client.ts'
+import type { BrokerPoolOptions } from '../../kafka/client/pool/broker-pool.ts'
+import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import { statusTopicName } from '../../link/index.ts'
-import type { BrokerConnection } from '../../network/broker-connection.ts'
 import type { Connectors } from '../security/credential-watch.ts'
 import type { NodeCredentials } from '../security/node-credentials.ts'
 import type { NodeSettings } from '../settings.ts'

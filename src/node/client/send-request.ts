@@ -1,9 +1,10 @@
 /** Sends one admin request to the destination, for REST routes and `--check`. */
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import { sendToAny, sendToController } from '../../destination/client/cache/admin-requests.ts'
-import type { BrokerConnection, CallableApi } from '../../network/broker-connection.ts'
-import { CreateAclsApi } from '../../protocol/messages/30-create-acls.ts'
-import { DeleteAclsApi } from '../../protocol/messages/31-delete-acls.ts'
+
+import { sendToAny, sendToController } from '../../adapters/destination/client/cache/admin-requests.ts'
+import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
+import type { BrokerConnection, CallableApi } from '../../kafka/network/broker-connection.ts'
+import { CreateAclsApi } from '../../kafka/protocol/messages/30-create-acls.ts'
+import { DeleteAclsApi } from '../../kafka/protocol/messages/31-delete-acls.ts'
 
 const FORWARDED = new Set<number>([CreateAclsApi, DeleteAclsApi].map(({ key }) => key))
 

@@ -1,20 +1,20 @@
 /** Keeps a joined node's defaults equal to those of the Kafka brokers, and passes DescribeConfigs on to them. */
 
-import type { BrokerConfigs, ConfigDefaults } from '../../broker/joined/joined-cluster.ts'
-import type { Connection } from '../../client/shared-requests.ts'
-import { type Clock, sleep } from '../../core/clock.ts'
+import { isActiveBroker, javaBrokers } from '../../broker/metadata/lockstep-nodes.ts'
+import { type BrokerImage, ConfigResourceType, type MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
+import type { BrokerConfigs, ConfigDefaults } from '../../broker/server/joined/joined-cluster.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
+import { within } from '../../core/async/time-limit.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import { within } from '../../core/time-limit.ts'
-import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
-import { type BrokerImage, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
-import { topicConfigs } from '../../metadata/topic-configs.ts'
+import type { Connection } from '../../kafka/client/shared-requests.ts'
 import {
   DescribeConfigsApi,
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
-} from '../../protocol/messages/32-describe-configs.ts'
-import type { VersionRange } from '../../protocol/schema/version-range.ts'
+} from '../../kafka/protocol/messages/32-describe-configs.ts'
+import type { VersionRange } from '../../kafka/protocol/schema/version-range.ts'
 import { type BrokerFile, CANNOT_DESCRIBE, isLogLayout, readBrokerFile, withBrokerFile } from './broker-file.ts'
 
 type BrokerApis = ReadonlyMap<number, VersionRange>

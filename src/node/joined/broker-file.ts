@@ -2,17 +2,18 @@
  * Reads from a Kafka broker the properties of its file that a joined node must share. The metadata log does not have
  * them.
  */
-import { checked } from '../../client/broker-error.ts'
-import type { Connection } from '../../client/shared-requests.ts'
-import { stateTopicName } from '../../destination/state-topic.ts'
-import { brokerConfig } from '../../metadata/broker-configs.ts'
-import { ConfigSource, effectiveTopicConfig } from '../../metadata/config-resolution.ts'
-import { groupConfigs } from '../../metadata/group-configs.ts'
-import { ConfigResourceType } from '../../metadata/metadata-image.ts'
-import { isRefusal, missingPermission } from '../../metadata/missing-permission.ts'
-import { topicConfigs } from '../../metadata/topic-configs.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { DescribeConfigsApi, type DescribeConfigsResponse } from '../../protocol/messages/32-describe-configs.ts'
+
+import { stateTopicName } from '../../adapters/destination/state-topic.ts'
+import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
+import { ConfigSource, effectiveTopicConfig } from '../../broker/metadata/config-resolution.ts'
+import { groupConfigs } from '../../broker/metadata/group-configs.ts'
+import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
+import { isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
+import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
+import { checked } from '../../kafka/client/broker-error.ts'
+import type { Connection } from '../../kafka/client/shared-requests.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DescribeConfigsApi, type DescribeConfigsResponse } from '../../kafka/protocol/messages/32-describe-configs.ts'
 
 type Properties = ReadonlyMap<string, string>
 type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number]

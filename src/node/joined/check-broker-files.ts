@@ -1,6 +1,6 @@
 /** The part of `--check` that compares the node's file with the Kafka brokers' files, and those with each other. */
-import { ownDefaults } from '../../metadata/applied-properties.ts'
-import { brokerConfig } from '../../metadata/broker-configs.ts'
+import { ownDefaults } from '../../broker/metadata/applied-properties.ts'
+import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
 import { type BrokerFile, CANNOT_DESCRIBE, isLogLayout, SHARED_PROPERTIES } from './broker-file.ts'
 
 type Properties = ReadonlyMap<string, string>

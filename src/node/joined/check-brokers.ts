@@ -3,12 +3,12 @@
  * they do?
  */
 
-import { systemClock } from '../../core/clock.ts'
+import { allowAll } from '../../broker/metadata/authorizer.ts'
+import { isActiveBroker, javaBrokers } from '../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { systemClock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
-import { type Finding, findingsOf } from '../../core/findings.ts'
-import { allowAll } from '../../metadata/authorizer.ts'
-import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import { type Finding, findingsOf } from '../../core/vocabulary/findings.ts'
 import type { NodeSettings } from '../settings.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { fileDifferences } from './check-broker-files.ts'

@@ -1,17 +1,17 @@
 /** The part of `--check` that verifies that this node could create, read and write Lockstep's internal topics. */
 
-import type { ControllerRequests } from '../../controller/joined/controller-requests.ts'
-import { keptTopicConfigs, stateTopicName } from '../../destination/state-topic.ts'
-import { AclOperation } from '../../metadata/authorizer.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import { explained, isRefusal, missingPermission } from '../../metadata/missing-permission.ts'
-import { JAVA_REPLICAS, minInsyncReplicasOf, OWN_TOPICS } from '../../metadata/placement/own-topics.ts'
-import { usableJavaBrokers } from '../../metadata/placement/usable-brokers.ts'
-import type { BrokerConnection } from '../../network/broker-connection.ts'
-import { asValidation } from '../../network/mutation-quota.ts'
-import { ErrorCode, errorName } from '../../protocol/errors.ts'
-import { MetadataApi } from '../../protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../protocol/messages/19-create-topics.ts'
+import { keptTopicConfigs, stateTopicName } from '../../adapters/destination/state-topic.ts'
+import type { ControllerRequests } from '../../broker/controller/joined/controller-requests.ts'
+import { AclOperation } from '../../broker/metadata/authorizer.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { explained, isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
+import { JAVA_REPLICAS, minInsyncReplicasOf, OWN_TOPICS } from '../../broker/metadata/placement/own-topics.ts'
+import { usableJavaBrokers } from '../../broker/metadata/placement/usable-brokers.ts'
+import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
+import { asValidation } from '../../kafka/network/mutation-quota.ts'
+import { ErrorCode, errorName } from '../../kafka/protocol/errors.ts'
+import { MetadataApi } from '../../kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../kafka/protocol/messages/19-create-topics.ts'
 
 const TIMEOUT_MS = 10_000
 

@@ -2,11 +2,11 @@
 import { ok, rejects, strictEqual } from 'node:assert/strict'
 import type { Socket } from 'node:net'
 import { test } from 'node:test'
-import { openToAll, quorumConnections } from '../../controller/joined/quorum-connection.ts'
-import { systemClock } from '../../core/clock.ts'
-import { javaBroker } from '../../metadata/fakes/joined-images.ts'
-import { type BrokerImage, emptyImage } from '../../metadata/metadata-image.ts'
-import { respondToApiVersions, startRaw } from '../../network/fakes/raw-server.ts'
+import { openToAll, quorumConnections } from '../../broker/controller/joined/quorum-connection.ts'
+import { javaBroker } from '../../broker/metadata/fakes/joined-images.ts'
+import { type BrokerImage, emptyImage } from '../../broker/metadata/metadata-image.ts'
+import { systemClock } from '../../core/async/clock.ts'
+import { respondToApiVersions, startRaw } from '../../kafka/network/fakes/raw-server.ts'
 import { ClusterConnections } from './cluster-connections.ts'
 
 const brokerAt = (port: number): BrokerImage =>

@@ -2,14 +2,14 @@
  * Connections of a joined node to the other brokers of its cluster, by the addresses in the metadata; everything that
  * asks brokers shares one.
  */
-import { type OpenConnection, quorumConnections } from '../../controller/joined/quorum-connection.ts'
-import type { Clock } from '../../core/clock.ts'
-import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import type { BrokerConnection } from '../../network/broker-connection.ts'
-import { ConnectionError } from '../../network/connection-error.ts'
-import type { FrameBuffers } from '../../network/frame-buffers.ts'
-import type { BrokerConnections, OwnConnectionOptions } from '../../replica/broker-connections.ts'
+import { type OpenConnection, quorumConnections } from '../../broker/controller/joined/quorum-connection.ts'
+import { isLockstepNode } from '../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import type { BrokerConnections, OwnConnectionOptions } from '../../broker/replica/broker-connections.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
+import { ConnectionError } from '../../kafka/network/connection-error.ts'
+import type { FrameBuffers } from '../../kafka/network/frame-buffers.ts'
 import type { NodeCredentials } from '../security/node-credentials.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 

@@ -1,7 +1,7 @@
 /** Tests the cluster conditions that make a node unready. */
 import { deepStrictEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import { joinedImage, partitionOn } from '../../metadata/fakes/joined-images.ts'
+import { joinedImage, partitionOn } from '../../broker/metadata/fakes/joined-images.ts'
 import { clockFaults, controllerFaults, staleMetadata, stateTopicFaults } from './cluster-faults.ts'
 
 test('a clock that is minutes off is named with its direction', () => {

@@ -1,7 +1,13 @@
 /** Conditions of the cluster that keep a registered node from working. Reported by /readyz and as node health. */
-import { skewWarnings } from '../../client/wrong-clock.ts'
-import { stateTopicName } from '../../destination/state-topic.ts'
-import { ConfigResourceType, configOverrides, type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
+
+import { stateTopicName } from '../../adapters/destination/state-topic.ts'
+import {
+  ConfigResourceType,
+  configOverrides,
+  type MetadataImage,
+  topicByName,
+} from '../../broker/metadata/metadata-image.ts'
+import { skewWarnings } from '../../kafka/client/wrong-clock.ts'
 
 /** Kafka's default broker session. After that long the node may be fenced, which its stale metadata does not show. */
 const HEARTBEAT_AGE_MAX_MS = 9000

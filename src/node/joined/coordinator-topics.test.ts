@@ -1,13 +1,13 @@
 /** Who creates the topics of coordinators in a joined cluster, and what is said when nobody does. */
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { startQuorum } from '../../controller/joined/fakes/observe-quorum.ts'
-import { openToAll, quorumConnections } from '../../controller/joined/quorum-connection.ts'
-import { clusterOf } from '../../controller/local/fakes/cluster-images.ts'
-import { systemClock } from '../../core/clock.ts'
-import { RecordingLogger } from '../../network/fakes/recording-logger.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../protocol/messages/10-find-coordinator.ts'
+import { startQuorum } from '../../broker/controller/joined/fakes/observe-quorum.ts'
+import { openToAll, quorumConnections } from '../../broker/controller/joined/quorum-connection.ts'
+import { clusterOf } from '../../broker/controller/local/fakes/cluster-images.ts'
+import { systemClock } from '../../core/async/clock.ts'
+import { RecordingLogger } from '../../kafka/network/fakes/recording-logger.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../kafka/protocol/messages/10-find-coordinator.ts'
 import { controllerOfCoordinators } from './coordinator-topics.ts'
 
 const topicOf = (name: string) => ({

@@ -3,15 +3,16 @@
  * Brokers take the number of its partitions from their own files when they start; with any other number they and we
  * would look for groups in different places. The coordinators of a joined node get their controller from here.
  */
-import { findCoordinators } from '../../client/group-requests.ts'
+
+import type { CreatedTopic, NewTopic } from '../../broker/metadata/controller-port.ts'
+import { isActiveBroker, javaBrokers } from '../../broker/metadata/lockstep-nodes.ts'
+import { isRefusal, missingPermission, type NeededPermission } from '../../broker/metadata/missing-permission.ts'
+import type { BrokerConnections } from '../../broker/replica/broker-connections.ts'
 import type { Logger } from '../../core/logger.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import type { CreatedTopic, NewTopic } from '../../metadata/controller-port.ts'
-import { isActiveBroker, javaBrokers } from '../../metadata/lockstep-nodes.ts'
-import { isRefusal, missingPermission, type NeededPermission } from '../../metadata/missing-permission.ts'
-import { ConnectionError } from '../../network/connection-error.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import type { BrokerConnections } from '../../replica/broker-connections.ts'
+import { findCoordinators } from '../../kafka/client/group-requests.ts'
+import { ConnectionError } from '../../kafka/network/connection-error.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { CoordinatorsController } from '../coordinators.ts'
 
 /** What to ask for, so that a broker creates the topic. */

@@ -1,6 +1,6 @@
 /** Checks the id of a node whose data directory has never been registered, before anything uses the id. */
-import { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
-import { nodeIdProblem, refuseNodeId, voterProblem } from '../../controller/joined/node-id.ts'
+import { MetadataObserver } from '../../broker/controller/joined/metadata-observer.ts'
+import { nodeIdProblem, refuseNodeId, voterProblem } from '../../broker/controller/joined/node-id.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
 import { type JoiningNode, quorumClients } from './open-membership.ts'
 

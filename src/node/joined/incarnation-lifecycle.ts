@@ -2,12 +2,12 @@
  * The life of one incarnation of a joined node: begun with the data directory, ended by handing over, by a clean stop,
  * or by a crash. Called by the start.
  */
-import { BrokerIncarnation } from '../../controller/joined/broker-incarnation.ts'
-import type { ClusterMembership } from '../../controller/joined/cluster-membership.ts'
-import { type Clock, sleep } from '../../core/clock.ts'
+import { BrokerIncarnation } from '../../broker/controller/joined/broker-incarnation.ts'
+import type { ClusterMembership } from '../../broker/controller/joined/cluster-membership.ts'
+import type { FileSystem } from '../../broker/log/file-system.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { FileSystem } from '../../log/file-system.ts'
 import type { Startup } from '../startup.ts'
 import { lockScope } from './lock-scope.ts'
 

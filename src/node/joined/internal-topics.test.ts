@@ -2,12 +2,12 @@
 
 import { deepStrictEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import type { NewTopic } from '../../broker/metadata/controller-port.ts'
+import { javaBroker, joinedImage } from '../../broker/metadata/fakes/joined-images.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { missingInternalTopics } from '../../broker/metadata/placement/missing-internal-topics.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
-import type { NewTopic } from '../../metadata/controller-port.ts'
-import { javaBroker, joinedImage } from '../../metadata/fakes/joined-images.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
-import { RecordingLogger } from '../../network/fakes/recording-logger.ts'
+import { RecordingLogger } from '../../kafka/network/fakes/recording-logger.ts'
 import { prepareInternalTopics } from './internal-topics.ts'
 
 const withFeatures = (features: Record<string, number>, topics: Record<string, number[][]> = {}): MetadataImage => ({

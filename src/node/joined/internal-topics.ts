@@ -2,10 +2,11 @@
  * Before a node joins a cluster that cannot cordon it: the topics of coordinators are created while only Kafka brokers
  * are there to hold them. Called by the start.
  */
-import { type Clock, sleep } from '../../core/clock.ts'
+
+import type { NewTopic } from '../../broker/metadata/controller-port.ts'
+import { missingInternalTopics } from '../../broker/metadata/placement/missing-internal-topics.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
 import type { Logger } from '../../core/logger.ts'
-import type { NewTopic } from '../../metadata/controller-port.ts'
-import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
 import type { CoordinatorsController } from '../coordinators.ts'
 
 /** A broker creates it within a moment, or not at all: it must not keep the node from joining. */

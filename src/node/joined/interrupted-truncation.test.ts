@@ -1,14 +1,14 @@
 /** A node dies at each request with which it starts a leader epoch. The standby must lead afterwards. */
 import { deepEqual, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { FakeReassigner } from '../../controller/joined/fakes/fake-reassigner.ts'
-import { FollowUps } from '../../controller/joined/placement/follow-ups.ts'
-import { MirrorWatch } from '../../controller/joined/placement/mirror-watch.ts'
+import { EpochBump } from '../../adapters/destination/joined/epoch-bump.ts'
+import { FakeReassigner } from '../../broker/controller/joined/fakes/fake-reassigner.ts'
+import { FollowUps } from '../../broker/controller/joined/placement/follow-ups.ts'
+import { MirrorWatch } from '../../broker/controller/joined/placement/mirror-watch.ts'
+import { fakeId, javaBroker, lockstepBroker, partitionOn } from '../../broker/metadata/fakes/joined-images.ts'
+import { nodeConfigs } from '../../broker/metadata/placement/node-configs.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger as logger } from '../../core/logger.ts'
-import { EpochBump } from '../../destination/joined/epoch-bump.ts'
-import { fakeId, javaBroker, lockstepBroker, partitionOn } from '../../metadata/fakes/joined-images.ts'
-import { nodeConfigs } from '../../metadata/placement/node-configs.ts'
 
 function withStandby(t: TestContext, replicas: readonly number[]) {
   const clock = new ManualClock()

@@ -1,7 +1,8 @@
 /** The groups of a joined cluster for REST. The Kafka brokers coordinate all of them. */
-import { BrokerClient } from '../../client/broker-client.ts'
-import { joinedView } from '../../destination/joined/joined-view.ts'
-import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
+
+import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
+import { type MetadataImage, topicByName } from '../../broker/metadata/metadata-image.ts'
+import { BrokerClient } from '../../kafka/client/broker-client.ts'
 import type { GroupAdmin } from '../../rest/cluster-ports.ts'
 import { BrokerGroupAdmin, type BrokerGroupsOptions, OFFSETS_TOPIC } from '../rest/broker-group-admin.ts'
 

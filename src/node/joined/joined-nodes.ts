@@ -2,13 +2,14 @@
  * The Lockstep nodes of a Kafka cluster as one of them tells them in `GET /nodes`, and whether this one is ready; made
  * at start.
  */
-import type { ClusterMembership } from '../../controller/joined/cluster-membership.ts'
-import type { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
-import { stateTopicName } from '../../destination/state-topic.ts'
+
+import { stateTopicName } from '../../adapters/destination/state-topic.ts'
+import type { ClusterMembership } from '../../broker/controller/joined/cluster-membership.ts'
+import type { MetadataObserver } from '../../broker/controller/joined/metadata-observer.ts'
+import { type LockstepNode, lockstepNodes, restUrlOf } from '../../broker/metadata/lockstep-nodes.ts'
+import { type MetadataImage, topicByName } from '../../broker/metadata/metadata-image.ts'
 import type { LinkEngine } from '../../link/api/engine-api.ts'
 import type { Engine } from '../../link/index.ts'
-import { type LockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
-import { type MetadataImage, topicByName } from '../../metadata/metadata-image.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Health } from '../../rest/ports.ts'
 import { type LedBy, partitionsLedBy, statusReasons } from '../rest/local-node.ts'

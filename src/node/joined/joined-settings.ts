@@ -3,15 +3,15 @@
  * the other brokers. Called by settings when process.roles=broker.
  */
 
-import type { QuorumAddresses } from '../../controller/joined/active-controller.ts'
-import type { QuorumSecurity, ServerPlace } from '../../controller/joined/quorum-connection.ts'
+import type { QuorumAddresses } from '../../broker/controller/joined/active-controller.ts'
+import type { QuorumSecurity, ServerPlace } from '../../broker/controller/joined/quorum-connection.ts'
 import { messageOf } from '../../core/errors.ts'
 import { parseJaas } from '../../core/jaas.ts'
 import { usesDelegationToken } from '../../core/jaas-options.ts'
 import { itemsOf } from '../../core/properties.ts'
-import { isScram } from '../../network/sasl/scram.ts'
-import { verifiesHost } from '../../network/tls/client-tls.ts'
-import { loadTlsMaterial } from '../../network/tls/tls-material.ts'
+import { isScram } from '../../kafka/network/sasl/scram.ts'
+import { verifiesHost } from '../../kafka/network/tls/client-tls.ts'
+import { loadTlsMaterial } from '../../kafka/network/tls/tls-material.ts'
 import { protocolNamed, type SecurityProtocol } from '../listeners.ts'
 import { listenerProperties } from '../security/listener-properties.ts'
 

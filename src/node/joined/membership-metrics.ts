@@ -3,9 +3,9 @@
  * call it.
  */
 
-import type { ClusterMembership } from '../../controller/joined/cluster-membership.ts'
-import type { MetadataObserver } from '../../controller/joined/metadata-observer.ts'
-import { lockstepNodes } from '../../metadata/lockstep-nodes.ts'
+import type { ClusterMembership } from '../../broker/controller/joined/cluster-membership.ts'
+import type { MetadataObserver } from '../../broker/controller/joined/metadata-observer.ts'
+import { lockstepNodes } from '../../broker/metadata/lockstep-nodes.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { sampledMetrics } from '../sampled-metrics.ts'
 

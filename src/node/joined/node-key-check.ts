@@ -3,11 +3,11 @@
  * asked by `--check`, and told in the log at the start.
  */
 
-import { systemClock } from '../../core/clock.ts'
+import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
+import { type LockstepNode, lockstepNodes, restUrlOf } from '../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { systemClock } from '../../core/async/clock.ts'
 import { fetchFailureOf, messageOf } from '../../core/errors.ts'
-import { joinedView } from '../../destination/joined/joined-view.ts'
-import { type LockstepNode, lockstepNodes, restUrlOf } from '../../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import { type Forwarding, nodeCallPath } from '../../rest/ports.ts'
 import { NodeForwarding } from '../calls/node-forwarding.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'

@@ -1,10 +1,10 @@
 /** The new connections with which a joined node tries its credentials. */
 
-import { quorumConnections } from '../../controller/joined/quorum-connection.ts'
-import type { Clock } from '../../core/clock.ts'
-import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import type { BrokerConnection } from '../../network/broker-connection.ts'
+import { quorumConnections } from '../../broker/controller/joined/quorum-connection.ts'
+import { isLockstepNode } from '../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import type { Clock } from '../../core/async/clock.ts'
+import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import type { Connectors } from '../security/credential-watch.ts'
 import type { NodeSettings } from '../settings.ts'
 import type { ClusterConnections } from './cluster-connections.ts'

@@ -3,9 +3,9 @@
  * it.
  */
 
-import type { Evictor } from '../../controller/joined/placement/evictor.ts'
-import type { JavaReplicas } from '../../controller/joined/placement/java-replicas.ts'
-import type { MirrorWatch } from '../../controller/joined/placement/mirror-watch.ts'
+import type { Evictor } from '../../broker/controller/joined/placement/evictor.ts'
+import type { JavaReplicas } from '../../broker/controller/joined/placement/java-replicas.ts'
+import type { MirrorWatch } from '../../broker/controller/joined/placement/mirror-watch.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { sampledMetrics } from '../sampled-metrics.ts'
 

@@ -1,10 +1,11 @@
 /**
  * Keeps a restarted node unready until it has caught up, so that a rolling restart does not take the next node early.
  */
-import type { Clock } from '../../core/clock.ts'
-import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import type { ReplicaSet } from '../../replica/replica-set.ts'
+
+import { isLockstepNode } from '../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import type { ReplicaSet } from '../../broker/replica/replica-set.ts'
+import type { Clock } from '../../core/async/clock.ts'
 
 /** Bounded, because a Kafka broker rightly keeps leading a mirror that is being promoted or a drained node's mirror. */
 const ELECTION_WAIT_MS = 10_000

@@ -1,12 +1,12 @@
 /** Words of ACLs to numbers and back, and what is refused, over the commands of a controller. */
 import { deepStrictEqual, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
+import type { AclImage } from '../../broker/metadata/acl.ts'
+import { aclMatches } from '../../broker/metadata/acl-filter.ts'
+import type { Controller } from '../../broker/metadata/controller-port.ts'
+import { imageWithAcls } from '../../broker/metadata/fakes/random-acls.ts'
 import { OperationalError } from '../../core/errors.ts'
 import { randomUuid } from '../../core/uuid.ts'
-import type { AclImage } from '../../metadata/acl.ts'
-import { aclMatches } from '../../metadata/acl-filter.ts'
-import type { Controller } from '../../metadata/controller-port.ts'
-import { imageWithAcls } from '../../metadata/fakes/random-acls.ts'
 import type { AclView } from '../../rest/cluster-ports.ts'
 import { localAclAdmin } from './acl-admin.ts'
 

@@ -1,9 +1,16 @@
 /** ACLs of the cluster as REST tells them: Kafka's words to numbers and back, over the Controller port. */
-import { type AclEntry, AclPattern, AclPatternFilter, AclPermission, ALL_OPERATIONS, ANY } from '../../metadata/acl.ts'
-import { type AclFilter, aclMatches } from '../../metadata/acl-filter.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../metadata/authorizer.ts'
-import type { Controller } from '../../metadata/controller-port.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
+import {
+  type AclEntry,
+  AclPattern,
+  AclPatternFilter,
+  AclPermission,
+  ALL_OPERATIONS,
+  ANY,
+} from '../../broker/metadata/acl.ts'
+import { type AclFilter, aclMatches } from '../../broker/metadata/acl-filter.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../broker/metadata/authorizer.ts'
+import type { Controller } from '../../broker/metadata/controller-port.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { AclAdmin, AclView, AclViewFilter } from '../../rest/cluster-ports.ts'
 import { kafkaRefusal, requireSuccess } from './kafka-refusal.ts'
 

@@ -1,11 +1,11 @@
 /** When the list of groups is unknown. */
 import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Connection } from '../../client/shared-requests.ts'
+import { systemRandom } from '../../core/async/random.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
-import { systemRandom } from '../../core/random.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { DescribeGroupsApi } from '../../protocol/messages/15-describe-groups.ts'
+import type { Connection } from '../../kafka/client/shared-requests.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DescribeGroupsApi } from '../../kafka/protocol/messages/15-describe-groups.ts'
 import { BrokerGroupAdmin, type BrokerGroupsOptions } from './broker-group-admin.ts'
 
 const withoutGroups = { versionFor: () => 5, send: async () => ({ response: { errorCode: 0, groups: [] } }) }

@@ -1,24 +1,28 @@
 /** The groups of a Kafka cluster for REST, read from their coordinators in client and joined mode. */
-import { BrokerError, checked } from '../../client/broker-error.ts'
+
+import {
+  GroupCoordinators,
+  type GroupCoordinatorsOptions,
+} from '../../adapters/destination/groups/group-coordinators.ts'
+import { isRefusal } from '../../broker/metadata/missing-permission.ts'
+import { BrokerError, checked } from '../../kafka/client/broker-error.ts'
 import {
   describeShareGroupOffsets,
   listGroups,
   offsetFetch,
   type PartitionOffset,
   storedOffsets,
-} from '../../client/group-requests.ts'
-import { type BrokerCall, perBroker, type SharedApi } from '../../client/shared-requests.ts'
-import { GroupCoordinators, type GroupCoordinatorsOptions } from '../../destination/groups/group-coordinators.ts'
-import { isRefusal } from '../../metadata/missing-permission.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { DescribeGroupsApi } from '../../protocol/messages/15-describe-groups.ts'
-import { DeleteGroupsApi } from '../../protocol/messages/42-delete-groups.ts'
-import { ConsumerGroupDescribeApi } from '../../protocol/messages/69-consumer-group-describe.ts'
-import { ShareGroupDescribeApi } from '../../protocol/messages/77-share-group-describe.ts'
+} from '../../kafka/client/group-requests.ts'
+import { type BrokerCall, perBroker, type SharedApi } from '../../kafka/client/shared-requests.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DescribeGroupsApi } from '../../kafka/protocol/messages/15-describe-groups.ts'
+import { DeleteGroupsApi } from '../../kafka/protocol/messages/42-delete-groups.ts'
+import { ConsumerGroupDescribeApi } from '../../kafka/protocol/messages/69-consumer-group-describe.ts'
+import { ShareGroupDescribeApi } from '../../kafka/protocol/messages/77-share-group-describe.ts'
 import {
   StreamsGroupDescribeApi,
   type StreamsGroupDescribeResponse,
-} from '../../protocol/messages/89-streams-group-describe.ts'
+} from '../../kafka/protocol/messages/89-streams-group-describe.ts'
 import type { GroupAdmin, GroupLagView, GroupView } from '../../rest/cluster-ports.ts'
 import { forRest, refusal } from '../client/rest/rest-errors.ts'
 import { classicView, foreignView, lagViews, modernView } from './group-admin.ts'

@@ -2,7 +2,7 @@
  * Slows down who guesses passwords: each failure of an address takes longer than the one before, and only so many may
  * wait. Used by the logins of REST.
  */
-import { type Clock, sleep } from '../../core/clock.ts'
+import { type Clock, sleep } from '../../core/async/clock.ts'
 
 const DELAY_MS_MIN = 100
 const DELAY_MS_MAX = 5000

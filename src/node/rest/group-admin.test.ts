@@ -1,9 +1,9 @@
 /** Consumer groups of both protocols and share groups as REST tells them. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { ConsumerClient } from '../../coordinator/fakes/consumer-client.ts'
-import { GroupBench } from '../../coordinator/fakes/group-bench.ts'
-import { ShareClient } from '../../coordinator/fakes/share-client.ts'
+import { ConsumerClient } from '../../broker/coordinator/fakes/consumer-client.ts'
+import { GroupBench } from '../../broker/coordinator/fakes/group-bench.ts'
+import { ShareClient } from '../../broker/coordinator/fakes/share-client.ts'
 import { localGroupAdmin } from './group-admin.ts'
 
 test('a group of the consumer protocol is told with its members and what they have', async () => {

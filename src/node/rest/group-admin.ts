@@ -1,17 +1,17 @@
 /**
  * Consumer groups as REST tells them: what this node's group coordinator knows, and how far the partitions have come.
  */
-import type { DescribedAssignment } from '../../coordinator/consumer-groups/describe-group.ts'
-import type { GroupCoordinator } from '../../coordinator/groups/group-coordinator.ts'
-import type { DescribedGroup, DescribedMember, ListedGroup } from '../../coordinator/groups/group-overview.ts'
-import { CONSUMER_PROTOCOL } from '../../coordinator/groups/subscribed-topics.ts'
-import type { Controller } from '../../metadata/controller-port.ts'
-import { topicByName } from '../../metadata/metadata-image.ts'
-import { ErrorCode } from '../../protocol/errors.ts'
-import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-protocol-assignment.ts'
-import { findOffset, offsetSpec } from '../../replica/find-offset.ts'
-import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
-import type { ReplicaSet } from '../../replica/replica-set.ts'
+import type { DescribedAssignment } from '../../broker/coordinator/consumer-groups/describe-group.ts'
+import type { GroupCoordinator } from '../../broker/coordinator/groups/group-coordinator.ts'
+import type { DescribedGroup, DescribedMember, ListedGroup } from '../../broker/coordinator/groups/group-overview.ts'
+import { CONSUMER_PROTOCOL } from '../../broker/coordinator/groups/subscribed-topics.ts'
+import type { Controller } from '../../broker/metadata/controller-port.ts'
+import { topicByName } from '../../broker/metadata/metadata-image.ts'
+import { findOffset, offsetSpec } from '../../broker/replica/find-offset.ts'
+import { PartitionUnavailable } from '../../broker/replica/partition-unavailable.ts'
+import type { ReplicaSet } from '../../broker/replica/replica-set.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { ConsumerProtocolAssignment } from '../../kafka/protocol/messages/consumer-protocol-assignment.ts'
 import type { GroupAdmin, GroupLagView, GroupMemberView, GroupView } from '../../rest/cluster-ports.ts'
 import { kafkaRefusal, requireSuccess } from './kafka-refusal.ts'
 

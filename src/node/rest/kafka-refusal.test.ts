@@ -1,7 +1,7 @@
 /** Codes of Kafka as REST tells them. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { ErrorCode } from '../../protocol/errors.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { gateRefusal, kafkaRefusal } from './kafka-refusal.ts'
 
 test('each kind of refusal has the status and the code that clients of v3 know', () => {

@@ -1,7 +1,8 @@
 /** Errors of Kafka as REST tells them; the adapters behind the plain v3 resources throw them. */
+
+import type { WriteRefusal } from '../../broker/replica/write-gate.ts'
 import { type ErrorTable, errorFactory, type OperationalError } from '../../core/errors.ts'
-import { ErrorCode, errorName, errorOf } from '../../protocol/errors.ts'
-import type { WriteRefusal } from '../../replica/write-gate.ts'
+import { ErrorCode, errorName, errorOf } from '../../kafka/protocol/errors.ts'
 
 const row = { kafka: 'INVALID_REQUEST', message: (d: { text: string }) => d.text }
 

@@ -1,6 +1,7 @@
 /** What a node says of itself in `GET /nodes`; both kinds of node tell it. */
+
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
 import type { LinkEngine } from '../../link/api/engine-api.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 
 export interface LedBy {

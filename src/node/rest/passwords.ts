@@ -4,11 +4,11 @@
  */
 
 import { createHmac, randomBytes } from 'node:crypto'
+import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
+import { type ScramCredentialImage, scramCredentialKey } from '../../broker/metadata/metadata-image.ts'
+import { SerialQueue } from '../../core/async/serial-queue.ts'
 import { isPasswordHash, isSameText, passwordMatches } from '../../core/password-hash.ts'
-import { SerialQueue } from '../../core/serial-queue.ts'
-import type { MetadataImage } from '../../metadata/metadata-image.ts'
-import { type ScramCredentialImage, scramCredentialKey } from '../../metadata/metadata-image.ts'
-import { SCRAM_MECHANISMS, scramPasswordMatches } from '../../network/sasl/scram.ts'
+import { SCRAM_MECHANISMS, scramPasswordMatches } from '../../kafka/network/sasl/scram.ts'
 
 /**
  * What a password was right for: the secret of the file, or a credential. Another one of the same user is another

@@ -2,10 +2,10 @@
  * Placement of partitions behind REST's port: of a joined node by its mover and watches, of a standalone one refused.
  * Called by the composition root.
  */
-import type { Evictor } from '../../controller/joined/placement/evictor.ts'
-import type { MirrorMover } from '../../controller/joined/placement/mirror-mover.ts'
-import type { MirrorWatch } from '../../controller/joined/placement/mirror-watch.ts'
-import type { Controller } from '../../metadata/controller-port.ts'
+import type { Evictor } from '../../broker/controller/joined/placement/evictor.ts'
+import type { MirrorMover } from '../../broker/controller/joined/placement/mirror-mover.ts'
+import type { MirrorWatch } from '../../broker/controller/joined/placement/mirror-watch.ts'
+import type { Controller } from '../../broker/metadata/controller-port.ts'
 import { restError } from '../../rest/errors.ts'
 import type { PlacementAdmin } from '../../rest/placement-ports.ts'
 

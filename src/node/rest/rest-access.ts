@@ -1,7 +1,7 @@
 /** The access port of REST over the same authorizer that Kafka clients are judged by. Made by the node. */
-import { aclHost } from '../../metadata/acl-host.ts'
-import { type AclAction, type Authorizer, allowAll } from '../../metadata/authorizer.ts'
-import type { Controller } from '../../metadata/controller-port.ts'
+import { aclHost } from '../../broker/metadata/acl-host.ts'
+import { type AclAction, type Authorizer, allowAll } from '../../broker/metadata/authorizer.ts'
+import type { Controller } from '../../broker/metadata/controller-port.ts'
 import { type AccessCheck, type Need, openAccess } from '../../rest/ports.ts'
 
 export function restAccess(controller: Pick<Controller, 'image'>, authorizer: Authorizer): AccessCheck {

@@ -1,7 +1,7 @@
 /** What the properties file says about REST: where it listens, who may come without a login. Called by settings. */
 import { isIP } from 'node:net'
-import type { Authorizer } from '../../metadata/authorizer.ts'
-import { allowAll } from '../../metadata/authorizer.ts'
+import type { Authorizer } from '../../broker/metadata/authorizer.ts'
+import { allowAll } from '../../broker/metadata/authorizer.ts'
 import type { ListenerEndpoint } from '../listeners.ts'
 import { isLoopback, parseRestListener } from '../own-properties.ts'
 

@@ -3,7 +3,7 @@
  * of REST.
  */
 import { stat } from 'node:fs/promises'
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { isPasswordHash, passwordHashProblem } from '../../core/password-hash.ts'

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import type { Clock } from '../../core/clock.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import type { Logger } from '../../core/logger.ts'
 import { errorResponse, restError } from '../../rest/errors.ts'
 import { loadListenerSecurity } from '../security/listener-security.ts'

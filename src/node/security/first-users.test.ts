@@ -2,7 +2,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ConfigValueError } from '../../core/config-rows.ts'
-import { scramPasswordMatches } from '../../network/sasl/scram.ts'
+import { scramPasswordMatches } from '../../kafka/network/sasl/scram.ts'
 import { firstUserRecords, parseFirstUsers } from './first-users.ts'
 
 test('users are read in the words of kafka-storage, several behind semicolons', () => {

@@ -3,7 +3,7 @@
  * `kafka-storage format --add-scram`.
  */
 
-import { scramCredentialRecord } from '../../controller/local/scram-credentials.ts'
+import { scramCredentialRecord } from '../../broker/controller/local/scram-credentials.ts'
 import { ConfigValueError } from '../../core/config-rows.ts'
 import {
   isScram,
@@ -12,8 +12,8 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
   scramCredential,
-} from '../../network/sasl/scram.ts'
-import type { MetadataRecordInput } from '../../protocol/metadata-records/registry.ts'
+} from '../../kafka/network/sasl/scram.ts'
+import type { MetadataRecordInput } from '../../kafka/protocol/metadata-records/registry.ts'
 
 export interface FirstUser {
   readonly mechanism: ScramMechanism

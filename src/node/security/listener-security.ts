@@ -2,11 +2,12 @@
  * The security of one listener from Kafka's properties: checked at start without touching files, then loaded with keys
  * and certificates.
  */
+
+import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
 import { messageOf } from '../../core/errors.ts'
-import { brokerConfig } from '../../metadata/broker-configs.ts'
-import type { ListenerSecurity, ServerTls } from '../../network/listener-security.ts'
-import { principalMapping } from '../../network/tls/principal-mapping.ts'
-import { loadTlsMaterial } from '../../network/tls/tls-material.ts'
+import type { ListenerSecurity, ServerTls } from '../../kafka/network/listener-security.ts'
+import { principalMapping } from '../../kafka/network/tls/principal-mapping.ts'
+import { loadTlsMaterial } from '../../kafka/network/tls/tls-material.ts'
 import type { ListenerEndpoint } from '../listeners.ts'
 import { type ListenerProperties, listenerProperties } from './listener-properties.ts'
 import { mechanismProblems, type SaslDependencies, saslMechanisms } from './sasl-mechanisms.ts'

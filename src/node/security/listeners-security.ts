@@ -4,21 +4,21 @@
  */
 
 import { stat } from 'node:fs/promises'
-import type { Clock, Timer } from '../../core/clock.ts'
-import { repeat } from '../../core/clock.ts'
-import { messageOf } from '../../core/errors.ts'
-import type { Logger } from '../../core/logger.ts'
-import { SerialQueue } from '../../core/serial-queue.ts'
-import type { Controller, ImageSubscriber } from '../../metadata/controller-port.ts'
+import type { Controller, ImageSubscriber } from '../../broker/metadata/controller-port.ts'
 import {
   ConfigResourceType,
   configOverrides,
   type MetadataImage,
   scramCredentialKey,
-} from '../../metadata/metadata-image.ts'
-import type { ListenerSecurity } from '../../network/listener-security.ts'
-import { SCRAM_MECHANISMS } from '../../network/sasl/scram.ts'
-import { expiryMsOf } from '../../network/tls/certificate-expiry.ts'
+} from '../../broker/metadata/metadata-image.ts'
+import type { Clock, Timer } from '../../core/async/clock.ts'
+import { repeat } from '../../core/async/clock.ts'
+import { SerialQueue } from '../../core/async/serial-queue.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Logger } from '../../core/logger.ts'
+import type { ListenerSecurity } from '../../kafka/network/listener-security.ts'
+import { SCRAM_MECHANISMS } from '../../kafka/network/sasl/scram.ts'
+import { expiryMsOf } from '../../kafka/network/tls/certificate-expiry.ts'
 import type { ListenerEndpoint } from '../listeners.ts'
 import { SettingsError } from '../settings-error.ts'
 import { concernsSecurity } from './listener-properties.ts'

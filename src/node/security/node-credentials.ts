@@ -3,12 +3,12 @@
  * renewal needs no restart. What cannot be loaded leaves the previous value in place, and is reported.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { SecurityTexts } from '../../client/properties/client-settings.ts'
-import { jaasOptions } from '../../client/security/sasl-mechanism.ts'
-import type { QuorumSecurity } from '../../controller/joined/quorum-connection.ts'
+import type { QuorumSecurity } from '../../broker/controller/joined/quorum-connection.ts'
+import { SerialQueue } from '../../core/async/serial-queue.ts'
 import { messageOf } from '../../core/errors.ts'
-import { SerialQueue } from '../../core/serial-queue.ts'
-import { expiryMsOf } from '../../network/tls/certificate-expiry.ts'
+import type { SecurityTexts } from '../../kafka/client/properties/client-settings.ts'
+import { jaasOptions } from '../../kafka/client/security/sasl-mechanism.ts'
+import { expiryMsOf } from '../../kafka/network/tls/certificate-expiry.ts'
 import type { ClientModeSettings } from '../client/client-mode-settings.ts'
 import { type JoinedSettings, peerSecurity } from '../joined/joined-settings.ts'
 

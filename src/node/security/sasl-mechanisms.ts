@@ -3,19 +3,19 @@
  * builds them.
  */
 
-import type { Clock } from '../../core/clock.ts'
+import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
+import type { Clock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { type JaasEntry, parseJaas } from '../../core/jaas.ts'
 import type { Logger } from '../../core/logger.ts'
 import { itemsOf } from '../../core/properties.ts'
-import { brokerConfig } from '../../metadata/broker-configs.ts'
-import { jsonWebKeys } from '../../network/sasl/json-web-keys.ts'
-import { OauthBearerServer } from '../../network/sasl/oauthbearer-server.ts'
-import { PlainServer } from '../../network/sasl/plain-server.ts'
-import type { OfferedMechanism } from '../../network/sasl/sasl-session.ts'
-import { isScram } from '../../network/sasl/scram.ts'
-import { type ScramLookup, ScramServer } from '../../network/sasl/scram-server.ts'
-import { tokenValidator } from '../../network/sasl/token-validator.ts'
+import { jsonWebKeys } from '../../kafka/network/sasl/json-web-keys.ts'
+import { OauthBearerServer } from '../../kafka/network/sasl/oauthbearer-server.ts'
+import { PlainServer } from '../../kafka/network/sasl/plain-server.ts'
+import type { OfferedMechanism } from '../../kafka/network/sasl/sasl-session.ts'
+import { isScram } from '../../kafka/network/sasl/scram.ts'
+import { type ScramLookup, ScramServer } from '../../kafka/network/sasl/scram-server.ts'
+import { tokenValidator } from '../../kafka/network/sasl/token-validator.ts'
 import type { ListenerProperties } from './listener-properties.ts'
 
 /** Where the node's part of a login comes from. */

@@ -1,11 +1,11 @@
 /** Stand-ins for the engine and the ports of REST, used by the tests of routes and of the command line. */
 
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
-import type { Finding } from '../../core/findings.ts'
 import { silentLogger } from '../../core/logger.ts'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
-import type { Warning } from '../../core/warnings.ts'
+import type { Finding } from '../../core/vocabulary/findings.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type {
   AlterMirrorRow,
   CreateLinkRequest,

@@ -1,6 +1,6 @@
 /** A link's cutover: check readiness, begin, describe, abort and unblock. */
 
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { CutoverRequest, CutoverView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { fromView, resource } from '../from-view.ts'

@@ -3,10 +3,10 @@ import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster } from '../ports.ts'
 import { segment } from '../resource-urls.ts'
-import { setOutcomes } from '../schemas/consistency-text.ts'
 import { LinkParams } from '../schemas/envelope.ts'
-import { failoverSummary } from '../schemas/failover-text.ts'
 import { FailoverReportData } from '../schemas/mirrors.ts'
+import { setOutcomes } from '../text/consistency-text.ts'
+import { failoverSummary } from '../text/failover-text.ts'
 import { alterData } from './mirror-responses.ts'
 
 const operation = operationsOf('mirrors')

@@ -2,7 +2,7 @@
 
 import { Type } from 'typebox'
 import { uuidToHex } from '../../core/uuid.ts'
-import { coded } from '../../core/warnings.ts'
+import { coded } from '../../core/vocabulary/warnings.ts'
 import type { CreateLinkRequest, LinkView } from '../../link/api/engine-api.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { fromView } from '../from-view.ts'

@@ -1,5 +1,5 @@
 /** Mirrors and the results of their actions as REST responses. */
-import { textsOf } from '../../core/warnings.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, MirrorHealth, MirrorLagView, MirrorView } from '../../link/api/engine-api.ts'
 import { fromView, resource } from '../from-view.ts'
 import { AlterMirrorsData, type AlterRow, MirrorData } from '../schemas/mirrors.ts'

@@ -2,14 +2,14 @@
 
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import type { MirrorAction } from '../../core/mirror-actions.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import {
   type MirrorActionOptions,
   mirrorActionNames,
   mirrorActionOptions,
   mirrorActions,
-} from '../../core/mirror-actions.ts'
-import type { Uuid } from '../../core/uuid.ts'
+} from '../../core/vocabulary/mirror-actions.ts'
 import type { CreateMirrorRequest, ExportedRange, MirrorSelection, MirrorView } from '../../link/api/engine-api.ts'
 import { admit, admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { restError } from '../errors.ts'

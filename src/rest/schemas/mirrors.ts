@@ -1,7 +1,7 @@
 /** Bodies and answers of the mirror operations. */
 
 import { type Static, Type } from 'typebox'
-import { type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-actions.ts'
+import { type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import { FailoverConsistencyData } from './consistency.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { mirrorHealthFields } from './health.ts'

@@ -1,8 +1,8 @@
 /** The states in responses, as literal types for clients. */
 import { type TStringOptions, type TUnsafe, Type } from 'typebox'
 
-export type { GroupSyncState, LinkState, SubjectState } from '../../core/link-states.ts'
-export type { MirrorStatus } from '../../core/mirror-states.ts'
+export type { GroupSyncState, LinkState, SubjectState } from '../../core/vocabulary/link-states.ts'
+export type { MirrorStatus } from '../../core/vocabulary/mirror-states.ts'
 
 export type Health = 'HEALTHY' | 'DEGRADED' | 'UNHEALTHY' | 'UNKNOWN' | 'INACTIVE'
 

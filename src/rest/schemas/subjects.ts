@@ -1,6 +1,6 @@
 /** The subjects that a link syncs between schema registries. */
 import { type Static, Type } from 'typebox'
-import { subjectStates } from '../../core/link-states.ts'
+import { subjectStates } from '../../core/vocabulary/link-states.ts'
 import { item, list, nullable } from './envelope.ts'
 import { openState, type SubjectState } from './states.ts'
 

@@ -4,7 +4,7 @@
  */
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/mirror-actions.ts'
+import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
 import { call } from '../api/api-client.ts'
 import { mirrorActionPath } from '../api/paths.ts'

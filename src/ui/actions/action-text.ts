@@ -1,8 +1,8 @@
 /** The labels of mirror actions, and the impact that a dry run found. Pure. */
 
-import { findMirrorAction } from '../../core/mirror-actions.ts'
-import { hasUnknownLag } from '../../rest/schemas/health-text.ts'
+import { findMirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow } from '../../rest/schemas/mirrors.ts'
+import { hasUnknownLag } from '../../rest/text/health-text.ts'
 
 export type { AlterRow }
 

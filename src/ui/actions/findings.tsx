@@ -1,7 +1,7 @@
 /** The warnings and group offset ages of an action. Both its dry run and its result show them. */
 import { useMemo } from 'preact/hooks'
-import { setOutcomes, withoutSetWarnings } from '../../rest/schemas/consistency-text.ts'
-import { healthWords } from '../../rest/schemas/health-text.ts'
+import { setOutcomes, withoutSetWarnings } from '../../rest/text/consistency-text.ts'
+import { healthWords } from '../../rest/text/health-text.ts'
 import { Notice } from '../parts/notice.tsx'
 import { Status } from '../parts/status.tsx'
 import { counted, durationText, numberText } from '../text/numbers.ts'

@@ -3,7 +3,7 @@
  * many.
  */
 import { useSignal } from '@preact/signals'
-import { findMirrorAction } from '../../core/mirror-actions.ts'
+import { findMirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import type { MirrorRow } from '../live/mirror-rows.ts'
 import { Button } from '../parts/button.tsx'

@@ -2,9 +2,9 @@
  * What becomes of each topic after a verb was accepted, until all are where the verb leads; what was refused, in place.
  */
 
-import { findMirrorAction, hasCompleted, RESTART_CLIENTS } from '../../core/mirror-actions.ts'
-import { lagOf } from '../../rest/schemas/health-text.ts'
+import { findMirrorAction, hasCompleted, RESTART_CLIENTS } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
+import { lagOf } from '../../rest/text/health-text.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath, mirrorPath } from '../api/paths.ts'
 import { useLoaded } from '../parts/loaded.ts'

@@ -3,7 +3,7 @@
  * head of a link.
  */
 import { useSignal } from '@preact/signals'
-import { findMirrorAction } from '../../core/mirror-actions.ts'
+import { findMirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'

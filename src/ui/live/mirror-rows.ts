@@ -4,8 +4,8 @@
  */
 import { effect, signal } from '@preact/signals'
 import type { HealthReason } from '../../rest/schemas/health.ts'
-import { lagOf, mirrorHealthOf } from '../../rest/schemas/health-text.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
+import { lagOf, mirrorHealthOf } from '../../rest/text/health-text.ts'
 import { call } from '../api/api-client.ts'
 import type { HeardEvent } from '../api/event-feed.ts'
 import { linkPath, mirrorPath } from '../api/paths.ts'

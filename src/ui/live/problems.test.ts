@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type HealthCode, healthReasons } from '../../core/health-reasons.ts'
+import { type HealthCode, healthReasons } from '../../core/vocabulary/health-reasons.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { linkStatus, problemsOf } from './problems.ts'
 import { remoteClusters } from './remote-clusters.ts'

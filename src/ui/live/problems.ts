@@ -6,10 +6,10 @@
 import { listed } from '../../core/listed.ts'
 import type { NodeData } from '../../rest/schemas/clusters.ts'
 import type { CutoverSummaryData } from '../../rest/schemas/cutover-status.ts'
-import { hasEnded } from '../../rest/schemas/cutover-text.ts'
 import type { LinkHealthReason } from '../../rest/schemas/health.ts'
-import { isCatchingUp, isProgress, linkHealthOf } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
+import { hasEnded } from '../../rest/text/cutover-text.ts'
+import { isCatchingUp, isProgress, linkHealthOf } from '../../rest/text/health-text.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { counted, statusWords } from '../text/numbers.ts'
 

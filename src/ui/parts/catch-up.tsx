@@ -1,6 +1,7 @@
 /** The progress bar of a link or mirror that has a backlog. */
-import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
+
 import type { CatchUp } from '../../rest/schemas/lag.ts'
+import { catchUpText } from '../../rest/text/catch-up-text.ts'
 import { RATE_LIMITS } from '../text/lag.ts'
 import { counted, durationText, numberText } from '../text/numbers.ts'
 

@@ -1,8 +1,8 @@
 /** A state as a coloured word, never by its colour alone; used for links, mirrors, partitions, tasks and nodes. */
 
 import type { HealthReason } from '../../rest/schemas/health.ts'
-import { isCatchingUp } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { isCatchingUp } from '../../rest/text/health-text.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { statusWords } from '../text/numbers.ts'
 

@@ -1,7 +1,7 @@
 /** After a cutover: whether each synced group has resumed on this cluster, and its lag. */
 import { useSignal } from '@preact/signals'
 import type { CutoverGroupData, CutoverGroupDataList } from '../../rest/schemas/cutover-status.ts'
-import { resumedText } from '../../rest/schemas/cutover-text.ts'
+import { resumedText } from '../../rest/text/cutover-text.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
 import { Grid } from '../parts/grid.tsx'

@@ -1,8 +1,8 @@
 /** A cutover while it runs, with the button that aborts it, and its result. */
 import { useSignal } from '@preact/signals'
-import { RESTART_CLIENTS } from '../../core/mirror-actions.ts'
+import { RESTART_CLIENTS } from '../../core/vocabulary/mirror-actions.ts'
 import type { CutoverData } from '../../rest/schemas/cutover.ts'
-import { blockText, hasEnded, writableText } from '../../rest/schemas/cutover-text.ts'
+import { blockText, hasEnded, writableText } from '../../rest/text/cutover-text.ts'
 import { AbortCutover } from '../actions/abort-cutover.tsx'
 import { mirrorRows } from '../live/mirror-rows.ts'
 import { mirrorHref } from '../live/problems.ts'

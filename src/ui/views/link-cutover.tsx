@@ -1,8 +1,8 @@
 /** A link's Cutover tab: its last cutover, and the readiness of the topics that are still mirrored. */
 import { useSignal } from '@preact/signals'
 import type { CutoverData, ReadinessData } from '../../rest/schemas/cutover.ts'
-import { hasEnded } from '../../rest/schemas/cutover-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
+import { hasEnded } from '../../rest/text/cutover-text.ts'
 import { StartCutover } from '../actions/start-cutover.tsx'
 import { call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'

@@ -1,7 +1,7 @@
 /** The mirrors of a link in a table that stays fluent with ten thousand of them: filter, order, many chosen at once. */
 import { useSignal } from '@preact/signals'
 import { useMemo } from 'preact/hooks'
-import { recordRateText } from '../../rest/schemas/traffic-text.ts'
+import { recordRateText } from '../../rest/text/traffic-text.ts'
 import { CreateMirrors } from '../actions/create-mirrors.tsx'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { RestoreTopics } from '../actions/restore-topics.tsx'

@@ -1,6 +1,6 @@
 /** The consistency sets of a link, with the state and the age of their cuts. */
 import type { ConsistencySetData } from '../../rest/schemas/consistency.ts'
-import { setDetails } from '../../rest/schemas/consistency-text.ts'
+import { setDetails } from '../../rest/text/consistency-text.ts'
 import { Status } from '../parts/status.tsx'
 
 export function LinkSets({ sets }: { readonly sets: readonly ConsistencySetData[] }) {

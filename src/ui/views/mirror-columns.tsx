@@ -1,6 +1,6 @@
 /** The columns that every table of mirrors has. */
-import { catchUpText } from '../../rest/schemas/catch-up-text.ts'
-import { isCatchingUp } from '../../rest/schemas/health-text.ts'
+import { catchUpText } from '../../rest/text/catch-up-text.ts'
+import { isCatchingUp } from '../../rest/text/health-text.ts'
 import type { MirrorRow } from '../live/mirror-rows.ts'
 import { mirrorHref } from '../live/problems.ts'
 import type { GridColumn, GridOrder } from '../parts/grid-column.ts'

@@ -3,8 +3,8 @@
  * mirror.
  */
 
-import { isCatchingUp, partitionHealth } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
+import { isCatchingUp, partitionHealth } from '../../rest/text/health-text.ts'
 import { type BytesSample, partitionRate } from '../live/partition-rates.ts'
 import { Grid } from '../parts/grid.tsx'
 import type { GridColumn } from '../parts/grid-column.ts'

@@ -1,5 +1,5 @@
 /** Warns of records that only the old source of a stopped mirror has. */
-import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/mirror-actions.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
 import { Moment } from '../parts/moment.tsx'
 import { Notice } from '../parts/notice.tsx'

@@ -5,9 +5,9 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { isProgress, lagOf, mirrorHealthOf, reasonText } from '../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
-import { trafficText } from '../../rest/schemas/traffic-text.ts'
+import { isProgress, lagOf, mirrorHealthOf, reasonText } from '../../rest/text/health-text.ts'
+import { trafficText } from '../../rest/text/traffic-text.ts'
 import { textOf } from '../actions/action-text.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
 import { SplitTransactions } from '../actions/split-transactions.tsx'

@@ -1,8 +1,8 @@
 /** Everything at a glance: what is wrong, which clusters are linked, how far behind each link is. The first view. */
 import { useSignal } from '@preact/signals'
-import { isCatchingUp } from '../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
-import { recoveryNotes } from '../../rest/schemas/recovery-text.ts'
+import { isCatchingUp } from '../../rest/text/health-text.ts'
+import { recoveryNotes } from '../../rest/text/recovery-text.ts'
 import { CreateLink } from '../actions/create-link.tsx'
 import { connectionProblem, links, nodes } from '../live/cluster-state.ts'
 import { linkHref, linkStatus, type Problem, problemsOf, TROUBLED } from '../live/problems.ts'

@@ -4,7 +4,7 @@ import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
 import {
   confluentGroupReader,
   type GroupReader,

@@ -8,12 +8,12 @@ import { after, before, test } from 'node:test'
 import { messageFiles, readDefinitions } from '../../../scripts/messages/message-files.ts'
 import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import { allApis } from '../../../src/protocol/api-registry.ts'
-import { errorName, kafkaErrors } from '../../../src/protocol/errors.ts'
-import { everyMessageVersion, type MessageVersion } from '../../../src/protocol/fakes/every-message.ts'
-import { randomValue } from '../../../src/protocol/fakes/random-value.ts'
-import type { AnyField, Fields, ScalarKind, Struct } from '../../../src/protocol/schema/field.ts'
-import { elementOf, isPresent, structOf } from '../../../src/protocol/schema/message-shape.ts'
+import { allApis } from '../../../src/kafka/protocol/api-registry.ts'
+import { errorName, kafkaErrors } from '../../../src/kafka/protocol/errors.ts'
+import { everyMessageVersion, type MessageVersion } from '../../../src/kafka/protocol/fakes/every-message.ts'
+import { randomValue } from '../../../src/kafka/protocol/fakes/random-value.ts'
+import type { AnyField, Fields, ScalarKind, Struct } from '../../../src/kafka/protocol/schema/field.ts'
+import { elementOf, isPresent, structOf } from '../../../src/kafka/protocol/schema/message-shape.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { kafkaJars, LAST_KAFKA_3, NEWEST_KAFKA, skipWithoutJava } from '../../support/kafka/jars.ts'
 
@@ -40,7 +40,7 @@ function oracle(): JavaDriver {
 }
 
 test('the committed tables are what the generator makes from the jars', { skip }, async () => {
-  const protocol = new URL('../../../src/protocol/', import.meta.url)
+  const protocol = new URL('../../../src/kafka/protocol/', import.meta.url)
   const definitions = readDefinitions(await kafkaJars(NEWEST_KAFKA))
   for (const [path, text] of messageFiles(definitions, await kafkaJars(LAST_KAFKA_3))) {
     strictEqual(readFileSync(new URL(path, protocol), 'utf8'), text, path)

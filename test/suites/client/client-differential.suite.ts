@@ -5,7 +5,7 @@
 import { deepStrictEqual } from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { mapBounded } from '../../../src/core/bounded-work.ts'
+import { mapBounded } from '../../../src/core/async/bounded-work.ts'
 import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { type ClientFixture, diagnosing, startClientFixture } from '../../support/client-mode/client-fixture.ts'

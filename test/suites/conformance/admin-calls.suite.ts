@@ -1,7 +1,7 @@
 /** What the newest Kafka accepts from clients, a standalone and a joined node accept too, with the same results. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { ApiVersionsApi } from '../../../src/protocol/messages/18-api-versions.ts'
+import { ApiVersionsApi } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
 import { type AdminClient, adminClients, outputLines } from '../../support/admin-calls/admin-clients.ts'
 import { acceptedRequests, refusedRequests, withTrailingBytes } from '../../support/admin-calls/irregular-requests.ts'
 import { startRequestRouter } from '../../support/admin-calls/request-router.ts'

@@ -2,7 +2,7 @@
 // answers, and equal records.
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { UpdateFeaturesApi } from '../../../src/protocol/messages/57-update-features.ts'
+import { UpdateFeaturesApi } from '../../../src/kafka/protocol/messages/57-update-features.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'

@@ -4,7 +4,7 @@
  */
 import { deepStrictEqual, notStrictEqual } from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { type FakeRegistry, startFakeRegistry } from '../../../src/schema-registry/fakes/fake-registry.ts'
+import { type FakeRegistry, startFakeRegistry } from '../../../src/adapters/schema-registry/fakes/fake-registry.ts'
 import { diagnosing } from '../../support/client-mode/client-fixture.ts'
 import { eventually } from '../../support/eventually.ts'
 import { skipWithout } from '../../support/requirements.ts'

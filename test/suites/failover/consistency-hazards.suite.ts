@@ -7,9 +7,9 @@ import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, strictEqual }
 import { globSync } from 'node:fs'
 import { readFile, truncate } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
-import { isControl } from '../../../src/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
+import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import { runTool } from '../../support/child-process.ts'
 import {

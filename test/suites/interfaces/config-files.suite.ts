@@ -3,7 +3,7 @@ import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:asse
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { makeAuthority } from '../../../src/network/tls/fakes/test-certificates.ts'
+import { makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { runTool, startProcess, type ToolResult } from '../../support/child-process.ts'
 import { eventually } from '../../support/eventually.ts'

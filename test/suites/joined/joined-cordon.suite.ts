@@ -1,7 +1,7 @@
 /** Replica assignments on Kafka 4.3.2, whose controller rejects every assignment that names a cordoned node. */
 import { deepStrictEqual, ok, rejects, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { AlterPartitionReassignmentsApi } from '../../../src/protocol/messages/45-alter-partition-reassignments.ts'
+import { AlterPartitionReassignmentsApi } from '../../../src/kafka/protocol/messages/45-alter-partition-reassignments.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'

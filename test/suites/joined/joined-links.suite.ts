@@ -9,14 +9,14 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { alertRules } from '../../../scripts/docs/alerts.ts'
-import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
-import { topicByName } from '../../../src/metadata/metadata-image.ts'
+import { topicByName } from '../../../src/broker/metadata/metadata-image.ts'
 import {
   alterNodeConfigs,
   followUpKey,
   followUpValue,
   nodeConfigs,
-} from '../../../src/metadata/placement/node-configs.ts'
+} from '../../../src/broker/metadata/placement/node-configs.ts'
+import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { metricsIn } from '../../support/alerts/alert-rules.ts'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { eventually } from '../../support/eventually.ts'

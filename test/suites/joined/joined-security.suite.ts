@@ -4,10 +4,10 @@
  */
 import { deepStrictEqual, doesNotMatch, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { errorName } from '../../../src/protocol/errors.ts'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
-import { AlterUserScramCredentialsApi } from '../../../src/protocol/messages/51-alter-user-scram-credentials.ts'
+import { errorName } from '../../../src/kafka/protocol/errors.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { AlterUserScramCredentialsApi } from '../../../src/kafka/protocol/messages/51-alter-user-scram-credentials.ts'
 import { javaProperties } from '../../support/clients/client-security.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import {

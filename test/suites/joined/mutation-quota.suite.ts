@@ -4,7 +4,7 @@
  */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { AlterClientQuotasApi } from '../../../src/protocol/messages/49-alter-client-quotas.ts'
+import { AlterClientQuotasApi } from '../../../src/kafka/protocol/messages/49-alter-client-quotas.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import { eventually } from '../../support/eventually.ts'
 import { NEWEST_KAFKA } from '../../support/kafka/jars.ts'

@@ -3,7 +3,7 @@
  */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { eventually } from '../../support/eventually.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { sourceVersion } from '../../support/kafka/jars.ts'

@@ -2,18 +2,25 @@
 // equal filters.
 import { deepStrictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { fc } from '../../../src/core/fakes/fast-check.ts'
-import { AclPattern, AclPatternFilter, AclPermission, ALL_OPERATIONS, ANY, aclKey } from '../../../src/metadata/acl.ts'
-import { type AclFilter, aclMatches } from '../../../src/metadata/acl-filter.ts'
-import { AclOperation, AclResource } from '../../../src/metadata/authorizer.ts'
+import {
+  AclPattern,
+  AclPatternFilter,
+  AclPermission,
+  ALL_OPERATIONS,
+  ANY,
+  aclKey,
+} from '../../../src/broker/metadata/acl.ts'
+import { type AclFilter, aclMatches } from '../../../src/broker/metadata/acl-filter.ts'
+import { AclOperation, AclResource } from '../../../src/broker/metadata/authorizer.ts'
 import {
   arbitraryAcl,
   arbitraryAction,
   arbitraryRequester,
   imageWithAcls,
   numberedAcl,
-} from '../../../src/metadata/fakes/random-acls.ts'
-import { parseSuperUsers, StandardAuthorizer } from '../../../src/metadata/standard-authorizer.ts'
+} from '../../../src/broker/metadata/fakes/random-acls.ts'
+import { parseSuperUsers, StandardAuthorizer } from '../../../src/broker/metadata/standard-authorizer.ts'
+import { fc } from '../../../src/core/fakes/fast-check.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { skipWithoutJava } from '../../support/kafka/jars.ts'
 

@@ -3,12 +3,12 @@ import { doesNotMatch, match, ok, rejects, strictEqual } from 'node:assert/stric
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { after, before, type TestContext, test } from 'node:test'
-import { startFormEndpoint } from '../../../src/client/security/fakes/credential-services.ts'
-import { SourceSecurity } from '../../../src/client/security/source-security.ts'
-import { systemClock as clock } from '../../../src/core/clock.ts'
+import { openWebSocket } from '../../../src/adapters/tunnel/open-websocket.ts'
+import { systemClock as clock } from '../../../src/core/async/clock.ts'
+import { startFormEndpoint } from '../../../src/kafka/client/security/fakes/credential-services.ts'
+import { SourceSecurity } from '../../../src/kafka/client/security/source-security.ts'
+import { makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
 import type { OutboundSettings } from '../../../src/link/ports/index.ts'
-import { makeAuthority } from '../../../src/network/tls/fakes/test-certificates.ts'
-import { openWebSocket } from '../../../src/tunnel/open-websocket.ts'
 import { type RunningProcess, runTool, startProcess } from '../../support/child-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
@@ -169,8 +169,8 @@ test('token requests use HTTPS_PROXY only with NODE_USE_ENV_PROXY=1', { skip }, 
   const { authority, host } = makeAuthority()
   const endpoint = await startFormEndpoint(t, { key: host.key, cert: host.certificate })
   const request = `
-    const { postTokenRequest } = await import('${import.meta.resolve('../../../src/client/security/oauth/token-endpoint.ts')}')
-    const { systemClock: clock } = await import('${import.meta.resolve('../../../src/core/clock.ts')}')
+    const { postTokenRequest } = await import('${import.meta.resolve('../../../src/kafka/client/security/oauth/token-endpoint.ts')}')
+    const { systemClock: clock } = await import('${import.meta.resolve('../../../src/core/async/clock.ts')}')
     const options = new Map([['ssl.truststore.certificates', process.env.CA]])
     await postTokenRequest(new URL('${endpoint.url}'), { form: new URLSearchParams() }, { properties: {}, options, clock })`
   const run = (env: Configs) =>

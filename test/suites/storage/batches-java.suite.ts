@@ -10,14 +10,14 @@ import {
   isTransactional,
   lastSequenceOf,
   usesLogAppendTime,
-} from '../../../src/protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../../src/protocol/batches/batch-iteration.ts'
-import { type BatchInput, buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { buildEndMarker, controlRecordsOf } from '../../../src/protocol/batches/control-batch.ts'
-import type { RecordInput } from '../../../src/protocol/batches/record-encoder.ts'
-import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
-import { restampBatch } from '../../../src/protocol/batches/restamp-batch.ts'
-import { verifyBatch } from '../../../src/protocol/batches/verify-batch.ts'
+} from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn, completeBytes } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { type BatchInput, buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker, controlRecordsOf } from '../../../src/kafka/protocol/batches/control-batch.ts'
+import type { RecordInput } from '../../../src/kafka/protocol/batches/record-encoder.ts'
+import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
+import { restampBatch } from '../../../src/kafka/protocol/batches/restamp-batch.ts'
+import { verifyBatch } from '../../../src/kafka/protocol/batches/verify-batch.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { skipWithoutJava } from '../../support/kafka/jars.ts'
 

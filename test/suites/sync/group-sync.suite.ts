@@ -4,8 +4,8 @@
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import type { BrokerConnection } from '../../../src/network/broker-connection.ts'
-import { OffsetFetchApi } from '../../../src/protocol/messages/09-offset-fetch.ts'
+import type { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
+import { OffsetFetchApi } from '../../../src/kafka/protocol/messages/09-offset-fetch.ts'
 import { withBroker } from '../../support/clients/direct.ts'
 import {
   confluentGroupReader,

@@ -4,8 +4,8 @@
  */
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { startFakeRegistry } from '../../../src/adapters/schema-registry/fakes/fake-registry.ts'
 import { AdminClient } from '../../../src/admin/index.ts'
-import { startFakeRegistry } from '../../../src/schema-registry/fakes/fake-registry.ts'
 import { eventually } from '../../support/eventually.ts'
 import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { skipWithout } from '../../support/requirements.ts'

@@ -1,8 +1,8 @@
 /** Consistency sets in the web UI. A fake engine supplies the states, which the failover suites cause on real Kafka. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { RESTART_CLIENTS } from '../../../src/core/mirror-actions.ts'
 import { ZERO_UUID } from '../../../src/core/uuid.ts'
+import { RESTART_CLIENTS } from '../../../src/core/vocabulary/mirror-actions.ts'
 import { readUiFiles } from '../../../src/node/rest/ui-files.ts'
 import { FakeEngine, fakeContext, fakeLink, fakeMirror } from '../../../src/rest/fakes/fake-engine.ts'
 import { buildRestApplication } from '../../../src/rest/server.ts'

@@ -1,10 +1,10 @@
 // Requests that deviate from the protocol's encoding, to compare what Kafka and a node accept.
 import { ZERO_UUID } from '../../../src/core/uuid.ts'
-import { frameOf } from '../../../src/network/fakes/raw-client.ts'
-import { apiOf } from '../../../src/protocol/api-registry.ts'
-import type { ApiVersionsResponse } from '../../../src/protocol/messages/18-api-versions.ts'
-import type { Fields } from '../../../src/protocol/schema/field.ts'
-import { structOf } from '../../../src/protocol/schema/message-shape.ts'
+import { frameOf } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { apiOf } from '../../../src/kafka/protocol/api-registry.ts'
+import type { ApiVersionsResponse } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
+import type { Fields } from '../../../src/kafka/protocol/schema/field.ts'
+import { structOf } from '../../../src/kafka/protocol/schema/message-shape.ts'
 import { requestFrame } from '../raw-request.ts'
 
 const frame = (hex: string): Buffer => frameOf(Buffer.from(hex.replaceAll(' ', ''), 'hex'))

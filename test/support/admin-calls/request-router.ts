@@ -2,7 +2,7 @@
 // Clients pick a broker at random for these, so without it a test would reach the node only by chance.
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
-import { apiOf } from '../../../src/protocol/api-registry.ts'
+import { apiOf } from '../../../src/kafka/protocol/api-registry.ts'
 
 /** APIs that clients send to a particular leader, coordinator or broker. */
 const ADDRESSED = /Produce|Fetch|Offset|Group|Heartbeat|Txn|Transactions|LogDirs|DeleteRecords/

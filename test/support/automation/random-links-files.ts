@@ -1,6 +1,7 @@
 /** Generates a sequence of links files. Each one is a change that docs/automation.md allows after those before it. */
+
+import type { Random } from '../../../src/core/async/random.ts'
 import { formatJaas } from '../../../src/core/jaas.ts'
-import type { Random } from '../../../src/core/random.ts'
 import { pick } from '../scenarios/chance.ts'
 
 type Configs = Record<string, string | object>

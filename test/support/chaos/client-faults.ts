@@ -1,8 +1,8 @@
 /** The faults of the chaos suite for client mode, and their choice from a seed. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Random } from '../../../src/core/random.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
-import { WriteTxnMarkersApi } from '../../../src/protocol/messages/27-write-txn-markers.ts'
+import type { Random } from '../../../src/core/async/random.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
+import { WriteTxnMarkersApi } from '../../../src/kafka/protocol/messages/27-write-txn-markers.ts'
 import type { ClientFixture } from '../client-mode/client-fixture.ts'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'

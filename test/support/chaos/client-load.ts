@@ -1,7 +1,7 @@
 /** The source topics of the chaos suite for client mode, their continuous load, and the check of a compacted copy. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
 import type { Consumed, ProduceArgs, RecordRow, TopicSide } from '../scenarios/topic-side.ts'
 

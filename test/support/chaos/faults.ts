@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { eventually } from '../eventually.ts'
 import type { KafkaNode } from '../kafka/node.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'

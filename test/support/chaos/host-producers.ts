@@ -1,7 +1,7 @@
 // Long-running idempotent producers of the host cluster whose producer ids also occur in the mirrored records.
 
 import { deepStrictEqual, ok } from 'node:assert/strict'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { eventually } from '../eventually.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
 import { logBytes } from './committed-bytes.ts'

@@ -1,8 +1,8 @@
 // A connection to one broker below any client: requests of any version, sent where a client would choose another
 // broker; used by suites of joined nodes.
-import { systemClock } from '../../../src/core/clock.ts'
-import { BrokerConnection } from '../../../src/network/broker-connection.ts'
-import { plainClient, scramClient } from '../../../src/network/sasl/client-mechanisms.ts'
+import { systemClock } from '../../../src/core/async/clock.ts'
+import { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
+import { plainClient, scramClient } from '../../../src/kafka/network/sasl/client-mechanisms.ts'
 import type { ClientSecurity } from './client-record.ts'
 import { nodeTls } from './client-security.ts'
 

@@ -1,12 +1,12 @@
 /** The site of a change history on the fakes. Every request to the source takes a moment, and ignores its signal. */
-import { sleep } from '../../../src/core/clock.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
 import { OperationalError } from '../../../src/core/errors.ts'
+import { buildEndMarker } from '../../../src/kafka/protocol/batches/control-batch.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../../../src/link/fakes/engine-fixture.ts'
 import { commitAtSource, syncing } from '../../../src/link/fakes/groups-fixture.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import { type AclBinding, SourceError } from '../../../src/link/ports/index.ts'
 import { allowEveryone, denyWrites } from '../../../src/link/ports/write-block-acls.ts'
-import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
 import { type ChangingSite, type CutoverStatus, denyReads } from './change-history.ts'
 
 const LINK = 'west'

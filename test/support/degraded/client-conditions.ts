@@ -1,6 +1,6 @@
 /** The columns of the matrix in client mode. */
 import { ok } from 'node:assert/strict'
-import { findCoordinators } from '../../../src/client/group-requests.ts'
+import { findCoordinators } from '../../../src/kafka/client/group-requests.ts'
 import { withBroker } from '../clients/direct.ts'
 import { partitionsAt } from '../scenarios/broker-view.ts'
 import { COORDINATOR_DYING, type Condition, NODE_DOWN, NODES_TO_SOURCE, unreachable } from './conditions.ts'

@@ -1,5 +1,5 @@
 /** The matrix of each mode, and the choice of its columns. */
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { pick } from '../scenarios/chance.ts'
 import { CLIENT_CONDITIONS } from './client-conditions.ts'
 import { startClientSite } from './client-site.ts'

@@ -1,6 +1,7 @@
 /** Extends a random history with what client mode has to re-encode, fill or override at the destination. */
+
+import type { Random } from '../../../src/core/async/random.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../src/core/random.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
 import { backlog, type History, type RecordShape, randomHistory, randomStep, type Step } from './history.ts'
 

@@ -1,6 +1,7 @@
 /** The history of one topic in the differential test, and its generation from a seed. */
+
+import type { Random } from '../../../src/core/async/random.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../src/core/random.ts'
 import type { ClientRecord, Codec } from '../clients/client-record.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
 

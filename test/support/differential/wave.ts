@@ -1,7 +1,7 @@
 /** Runs many histories side by side on one pair of clusters, a topic each, and compares both ends. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
-import { mapBounded } from '../../../src/core/bounded-work.ts'
+import { mapBounded } from '../../../src/core/async/bounded-work.ts'
 import { eventually } from '../eventually.ts'
 import type { MirrorFixture } from '../scenarios/mirror-fixture.ts'
 import { type AlterMirrorRow, type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'

@@ -1,9 +1,9 @@
 /** The link that mirrors one bank to one destination: its creation, its failover, and the audit afterwards. */
 import { equal, match, ok } from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
-import { isControl } from '../../../src/protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../../src/protocol/batches/batch-iteration.ts'
-import { decodeControlRecord } from '../../../src/protocol/batches/control-batch.ts'
+import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn, completeBytes } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../../src/kafka/protocol/batches/control-batch.ts'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
 import type { AlterMirrorsResponse, AlterRow } from '../../../src/rest/schemas/mirrors.ts'
 import { eventually } from '../eventually.ts'

@@ -4,8 +4,8 @@
  */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Random } from '../../../src/core/random.ts'
-import { ListOffsetsApi, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts'
+import type { Random } from '../../../src/core/async/random.ts'
+import { ListOffsetsApi, ListOffsetsResponse } from '../../../src/kafka/protocol/messages/02-list-offsets.ts'
 import { type Amend, framesOf } from '../recovery/lagging-line.ts'
 
 const SKEW_MS_MAX = 300

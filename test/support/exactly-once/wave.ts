@@ -4,8 +4,8 @@
  */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Random } from '../../../src/core/async/random.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../src/core/random.ts'
 import { eventually } from '../eventually.ts'
 import { Opened, settled } from '../opened.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'

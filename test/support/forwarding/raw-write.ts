@@ -1,7 +1,7 @@
 /** Sends one batch of an idempotent producer, and returns the response without retrying. */
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { errorName } from '../../../src/protocol/errors.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { errorName } from '../../../src/kafka/protocol/errors.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
 import type { ClientPlace } from '../clients/client-record.ts'
 import { withBroker } from '../clients/direct.ts'
 

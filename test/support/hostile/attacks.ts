@@ -1,8 +1,8 @@
 // What clients can do to a node by mistake or on purpose, each for many connections at once; the suite and the
 // benchmark use them.
-import { RawClient } from '../../../src/network/fakes/raw-client.ts'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
-import { ApiVersionsApi } from '../../../src/protocol/messages/18-api-versions.ts'
+import { RawClient } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { ApiVersionsApi } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
 import { requestFrame } from '../raw-request.ts'
 import { fetchFrame, type RawTopic } from './raw-topic.ts'
 

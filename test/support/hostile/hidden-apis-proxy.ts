@@ -1,10 +1,10 @@
 // A proxy in front of a broker that shows clients only the APIs and versions that Kafka 2.1 had; used by the suite of
 // source incidents.
 import type { Socket } from 'node:net'
-import { frameOf } from '../../../src/network/fakes/raw-client.ts'
-import { FrameAssembler } from '../../../src/network/frame-assembler.ts'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { ApiVersionsApi, type ApiVersionsResponse } from '../../../src/protocol/messages/18-api-versions.ts'
+import { frameOf } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { FrameAssembler } from '../../../src/kafka/network/frame-assembler.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
+import { ApiVersionsApi, type ApiVersionsResponse } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
 import { BrokerProxy, type ProxiedConnection } from './broker-proxy.ts'
 
 /** By API key, the newest version of those that Kafka 2.1.1 announces. */

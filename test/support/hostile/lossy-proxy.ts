@@ -1,6 +1,6 @@
 // A proxy in front of a node that cuts connections when an answer comes: the request has worked, its client never
 // learns it.
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { BrokerProxy, type ProxiedConnection } from './broker-proxy.ts'
 
 export class LossyProxy {

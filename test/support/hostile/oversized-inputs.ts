@@ -1,13 +1,13 @@
 /** Inputs that would take far more memory or time than their size suggests. As a program, prints the refusal of one. */
 import { messageOf } from '../../../src/core/errors.ts'
 import { parseJaas } from '../../../src/core/jaas.ts'
-import { childrenOf, decodeAsn1, encodeAsn1 } from '../../../src/network/tls/asn1.ts'
-import { KEYTOOL } from '../../../src/network/tls/fakes/keytool-stores.ts'
-import { openPkcs12 } from '../../../src/network/tls/pkcs12.ts'
-import { loadTlsMaterial } from '../../../src/network/tls/tls-material.ts'
-import { compress, decompress } from '../../../src/protocol/batches/compression/codecs.ts'
-import { MetadataRequest } from '../../../src/protocol/messages/03-metadata.ts'
-import { ListGroupsResponse } from '../../../src/protocol/messages/16-list-groups.ts'
+import { childrenOf, decodeAsn1, encodeAsn1 } from '../../../src/kafka/network/tls/asn1.ts'
+import { KEYTOOL } from '../../../src/kafka/network/tls/fakes/keytool-stores.ts'
+import { openPkcs12 } from '../../../src/kafka/network/tls/pkcs12.ts'
+import { loadTlsMaterial } from '../../../src/kafka/network/tls/tls-material.ts'
+import { compress, decompress } from '../../../src/kafka/protocol/batches/compression/codecs.ts'
+import { MetadataRequest } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { ListGroupsResponse } from '../../../src/kafka/protocol/messages/16-list-groups.ts'
 
 const MIB = 1024 * 1024
 const hex = (text: string): Buffer => Buffer.from(text, 'hex')

@@ -1,12 +1,12 @@
 // A topic of a node, written and read with raw requests: what honest clients do while hostile ones are about.
 import { ZERO_UUID } from '../../../src/core/uuid.ts'
-import { RawClient } from '../../../src/network/fakes/raw-client.ts'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { ErrorCode, errorName } from '../../../src/protocol/errors.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
-import { FetchApi } from '../../../src/protocol/messages/01-fetch.ts'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
+import { RawClient } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { ErrorCode, errorName } from '../../../src/kafka/protocol/errors.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
+import { FetchApi } from '../../../src/kafka/protocol/messages/01-fetch.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
 import { requestFrame, responseOf } from '../raw-request.ts'
 
 const PRODUCE_VERSION = 9

@@ -1,6 +1,6 @@
 // Files in memory of which some stop answering: a disk that hangs under one partition.
-import { MemoryFileSystem } from '../../../src/log/fakes/memory-file-system.ts'
-import type { LogFile } from '../../../src/log/file-system.ts'
+import { MemoryFileSystem } from '../../../src/broker/log/fakes/memory-file-system.ts'
+import type { LogFile } from '../../../src/broker/log/file-system.ts'
 
 export class StallableFileSystem extends MemoryFileSystem {
   #stalled: { readonly prefix: string; readonly over: Promise<void> } | undefined

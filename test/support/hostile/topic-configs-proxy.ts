@@ -1,8 +1,8 @@
 /** A proxy that replaces the configs in a broker's DescribeConfigs responses, to imitate another vendor's server. */
 
-import { ConfigSource } from '../../../src/metadata/config-resolution.ts'
-import { frameOf } from '../../../src/network/fakes/raw-client.ts'
-import { DescribeConfigsApi } from '../../../src/protocol/messages/32-describe-configs.ts'
+import { ConfigSource } from '../../../src/broker/metadata/config-resolution.ts'
+import { frameOf } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { DescribeConfigsApi } from '../../../src/kafka/protocol/messages/32-describe-configs.ts'
 import { BrokerProxy } from './broker-proxy.ts'
 import { eachFrame } from './hidden-apis-proxy.ts'
 

@@ -1,7 +1,7 @@
 /** A proxy that makes a broker refuse zstd batches, which neither a policy nor an authorizer can see. */
-import { frameOf } from '../../../src/network/fakes/raw-client.ts'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
+import { frameOf } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
 import { BrokerProxy, type ProxiedConnection } from '../hostile/broker-proxy.ts'
 import { eachFrame } from '../hostile/hidden-apis-proxy.ts'
 

@@ -1,9 +1,9 @@
 /** Compares the import with MirrorMaker's own config, filter and policy classes, over generated files and names. */
 import { deepStrictEqual, equal, ok } from 'node:assert/strict'
 import { join } from 'node:path'
-import type { Random } from '../../../src/core/random.ts'
+import { importLinks } from '../../../src/cli/mirror-maker/import-links.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { type FilterKind, isSelected, parseNameFilters } from '../../../src/link/config/name-filters.ts'
-import { importLinks } from '../../../src/mirror-maker/import-links.ts'
 import { runTool } from '../child-process.ts'
 import { quickJvm } from '../kafka/class-archive.ts'
 import { generatedFile, generatedNames } from './generated-files.ts'

@@ -1,5 +1,5 @@
 /** Seeded names and mm2.properties files, made of few words so that the patterns often match. */
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { integerBelow, pick } from '../scenarios/chance.ts'
 
 const WORDS =

@@ -1,6 +1,6 @@
 /** One Kafka source, a destination in each mode, and a topic of each kind that has been promoted at each of them. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
-import { InitProducerIdApi } from '../../../src/protocol/messages/22-init-producer-id.ts'
+import { InitProducerIdApi } from '../../../src/kafka/protocol/messages/22-init-producer-id.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'
 import { JavaDriver } from '../java/driver.ts'

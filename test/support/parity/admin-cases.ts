@@ -1,20 +1,23 @@
 // Elections, reassignments, the quorum, features, directories and lists of resources as both nodes must answer
 // administrators.
 
-import { AlterReplicaLogDirsApi } from '../../../src/protocol/messages/34-alter-replica-log-dirs.ts'
-import { ElectLeadersApi, type ElectLeadersRequest } from '../../../src/protocol/messages/43-elect-leaders.ts'
-import { AlterPartitionReassignmentsApi } from '../../../src/protocol/messages/45-alter-partition-reassignments.ts'
+import { AlterReplicaLogDirsApi } from '../../../src/kafka/protocol/messages/34-alter-replica-log-dirs.ts'
+import { ElectLeadersApi, type ElectLeadersRequest } from '../../../src/kafka/protocol/messages/43-elect-leaders.ts'
+import { AlterPartitionReassignmentsApi } from '../../../src/kafka/protocol/messages/45-alter-partition-reassignments.ts'
 import {
   ListPartitionReassignmentsApi,
   type ListPartitionReassignmentsRequest,
-} from '../../../src/protocol/messages/46-list-partition-reassignments.ts'
-import { DescribeQuorumApi, type DescribeQuorumRequest } from '../../../src/protocol/messages/55-describe-quorum.ts'
-import { UpdateFeaturesApi } from '../../../src/protocol/messages/57-update-features.ts'
-import { UnregisterBrokerApi } from '../../../src/protocol/messages/64-unregister-broker.ts'
-import { ListConfigResourcesApi } from '../../../src/protocol/messages/74-list-config-resources.ts'
-import { AddRaftVoterApi } from '../../../src/protocol/messages/80-add-raft-voter.ts'
-import { RemoveRaftVoterApi } from '../../../src/protocol/messages/81-remove-raft-voter.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+} from '../../../src/kafka/protocol/messages/46-list-partition-reassignments.ts'
+import {
+  DescribeQuorumApi,
+  type DescribeQuorumRequest,
+} from '../../../src/kafka/protocol/messages/55-describe-quorum.ts'
+import { UpdateFeaturesApi } from '../../../src/kafka/protocol/messages/57-update-features.ts'
+import { UnregisterBrokerApi } from '../../../src/kafka/protocol/messages/64-unregister-broker.ts'
+import { ListConfigResourcesApi } from '../../../src/kafka/protocol/messages/74-list-config-resources.ts'
+import { AddRaftVoterApi } from '../../../src/kafka/protocol/messages/80-add-raft-voter.ts'
+import { RemoveRaftVoterApi } from '../../../src/kafka/protocol/messages/81-remove-raft-voter.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy, UNKNOWN_ID } from './parity-case.ts'
 
 const [PREFERRED, UNCLEAN] = [0, 1]

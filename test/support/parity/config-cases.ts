@@ -1,13 +1,16 @@
 // DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, DescribeLogDirs, FindCoordinator and ApiVersions as both
 // nodes must answer them.
 
-import { FindCoordinatorApi } from '../../../src/protocol/messages/10-find-coordinator.ts'
-import { ApiVersionsApi, type ApiVersionsRequest } from '../../../src/protocol/messages/18-api-versions.ts'
-import { DescribeConfigsApi } from '../../../src/protocol/messages/32-describe-configs.ts'
-import { AlterConfigsApi } from '../../../src/protocol/messages/33-alter-configs.ts'
-import { DescribeLogDirsApi, type DescribeLogDirsRequest } from '../../../src/protocol/messages/35-describe-log-dirs.ts'
-import { IncrementalAlterConfigsApi } from '../../../src/protocol/messages/44-incremental-alter-configs.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+import { FindCoordinatorApi } from '../../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { ApiVersionsApi, type ApiVersionsRequest } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
+import { DescribeConfigsApi } from '../../../src/kafka/protocol/messages/32-describe-configs.ts'
+import { AlterConfigsApi } from '../../../src/kafka/protocol/messages/33-alter-configs.ts'
+import {
+  DescribeLogDirsApi,
+  type DescribeLogDirsRequest,
+} from '../../../src/kafka/protocol/messages/35-describe-log-dirs.ts'
+import { IncrementalAlterConfigsApi } from '../../../src/kafka/protocol/messages/44-incremental-alter-configs.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy } from './parity-case.ts'
 import { isHeardOf } from './resource-config-cases.ts'
 

@@ -1,8 +1,8 @@
 // Fetch as both nodes must answer it: versions, limits, epochs, and sessions from their first answer to their end.
 
 import { type Uuid, ZERO_UUID } from '../../../src/core/uuid.ts'
-import { FetchApi, type FetchRequest, type FetchResponse } from '../../../src/protocol/messages/01-fetch.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+import { FetchApi, type FetchRequest, type FetchResponse } from '../../../src/kafka/protocol/messages/01-fetch.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy, topicIdOf, UNKNOWN_ID } from './parity-case.ts'
 import type { Peer } from './raw-exchange.ts'
 import { topicIsCreated, topicIsDeleted } from './topic-steps.ts'

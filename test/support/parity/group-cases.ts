@@ -1,11 +1,11 @@
 // Classic groups as both nodes must answer them: membership, generations, static members, in every version and with
 // every error.
-import { FindCoordinatorApi } from '../../../src/protocol/messages/10-find-coordinator.ts'
-import { LeaveGroupApi } from '../../../src/protocol/messages/13-leave-group.ts'
-import { SyncGroupApi } from '../../../src/protocol/messages/14-sync-group.ts'
-import { DescribeGroupsApi } from '../../../src/protocol/messages/15-describe-groups.ts'
-import { ListGroupsApi } from '../../../src/protocol/messages/16-list-groups.ts'
-import { DeleteGroupsApi } from '../../../src/protocol/messages/42-delete-groups.ts'
+import { FindCoordinatorApi } from '../../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { LeaveGroupApi } from '../../../src/kafka/protocol/messages/13-leave-group.ts'
+import { SyncGroupApi } from '../../../src/kafka/protocol/messages/14-sync-group.ts'
+import { DescribeGroupsApi } from '../../../src/kafka/protocol/messages/15-describe-groups.ts'
+import { ListGroupsApi } from '../../../src/kafka/protocol/messages/16-list-groups.ts'
+import { DeleteGroupsApi } from '../../../src/kafka/protocol/messages/42-delete-groups.ts'
 import { eventually } from '../eventually.ts'
 import { staticMemberCases } from './group-static-cases.ts'
 import { groupCase, type Membership } from './group-talk.ts'

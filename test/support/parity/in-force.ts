@@ -1,8 +1,8 @@
 // Waits until what was changed is in force; Kafka answers administrators before its brokers have heard, and tells
 // before it has applied.
 import { strictEqual } from 'node:assert/strict'
-import { DescribeClientQuotasApi } from '../../../src/protocol/messages/48-describe-client-quotas.ts'
-import { AlterClientQuotasApi } from '../../../src/protocol/messages/49-alter-client-quotas.ts'
+import { DescribeClientQuotasApi } from '../../../src/kafka/protocol/messages/48-describe-client-quotas.ts'
+import { AlterClientQuotasApi } from '../../../src/kafka/protocol/messages/49-alter-client-quotas.ts'
 import { eventually } from '../eventually.ts'
 import type { ParityCase } from './parity-case.ts'
 import { type Peer, send } from './raw-exchange.ts'

@@ -1,12 +1,15 @@
 // ListOffsets, OffsetForLeaderEpoch, DeleteRecords, InitProducerId and DescribeProducers as both nodes must answer
 // them.
 
-import { ListOffsetsApi } from '../../../src/protocol/messages/02-list-offsets.ts'
-import { DeleteRecordsApi } from '../../../src/protocol/messages/21-delete-records.ts'
-import { InitProducerIdApi, type InitProducerIdRequest } from '../../../src/protocol/messages/22-init-producer-id.ts'
-import { OffsetForLeaderEpochApi } from '../../../src/protocol/messages/23-offset-for-leader-epoch.ts'
-import { DescribeProducersApi } from '../../../src/protocol/messages/61-describe-producers.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+import { ListOffsetsApi } from '../../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { DeleteRecordsApi } from '../../../src/kafka/protocol/messages/21-delete-records.ts'
+import {
+  InitProducerIdApi,
+  type InitProducerIdRequest,
+} from '../../../src/kafka/protocol/messages/22-init-producer-id.ts'
+import { OffsetForLeaderEpochApi } from '../../../src/kafka/protocol/messages/23-offset-for-leader-epoch.ts'
+import { DescribeProducersApi } from '../../../src/kafka/protocol/messages/61-describe-producers.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy } from './parity-case.ts'
 import { NOW } from './produce-cases.ts'
 

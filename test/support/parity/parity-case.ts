@@ -1,8 +1,8 @@
 // What is compared between Apache Kafka and Lockstep: one request, and the part of its answer that must be equal.
 import type { Uuid } from '../../../src/core/uuid.ts'
-import { errorName } from '../../../src/protocol/errors.ts'
-import { defaultVersion } from '../../../src/protocol/fakes/default-version.ts'
-import type { Api } from '../../../src/protocol/schema/message.ts'
+import { errorName } from '../../../src/kafka/protocol/errors.ts'
+import { defaultVersion } from '../../../src/kafka/protocol/fakes/default-version.ts'
+import type { Api } from '../../../src/kafka/protocol/schema/message.ts'
 import { type Peer, send } from './raw-exchange.ts'
 
 /** Asked of both nodes in the order of the list: later cases see what earlier ones did. */

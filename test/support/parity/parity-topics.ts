@@ -1,8 +1,8 @@
 // The topics that the parity cases use; made on both nodes before the first case.
 import { strictEqual } from 'node:assert/strict'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
-import { InitProducerIdApi } from '../../../src/protocol/messages/22-init-producer-id.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { InitProducerIdApi } from '../../../src/kafka/protocol/messages/22-init-producer-id.ts'
 import { eventually } from '../eventually.ts'
 import { type Peer, send } from './raw-exchange.ts'
 import { areServed } from './topic-steps.ts'

@@ -1,10 +1,10 @@
 // Produce as both nodes must answer it: what is refused with which error, duplicates and gaps of idempotent producers.
 import { type Uuid, ZERO_UUID } from '../../../src/core/uuid.ts'
-import { at } from '../../../src/protocol/batches/batch-layout.ts'
-import { type BatchInput, buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
-import { computeCrc } from '../../../src/protocol/batches/verify-batch.ts'
-import { ProduceApi, type ProduceResponse } from '../../../src/protocol/messages/00-produce.ts'
+import { at } from '../../../src/kafka/protocol/batches/batch-layout.ts'
+import { type BatchInput, buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../src/kafka/protocol/batches/control-batch.ts'
+import { computeCrc } from '../../../src/kafka/protocol/batches/verify-batch.ts'
+import { ProduceApi, type ProduceResponse } from '../../../src/kafka/protocol/messages/00-produce.ts'
 import { type ParityCase, parityCase, topicIdOf, UNKNOWN_ID } from './parity-case.ts'
 
 export const NOW = BigInt(Date.now())

@@ -2,8 +2,8 @@
 // it.
 import { connect } from 'node:net'
 import type { Uuid } from '../../../src/core/uuid.ts'
-import { ApiVersionsApi } from '../../../src/protocol/messages/18-api-versions.ts'
-import type { Api } from '../../../src/protocol/schema/message.ts'
+import { ApiVersionsApi } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
+import type { Api } from '../../../src/kafka/protocol/schema/message.ts'
 import { requestFrame, responseOf } from '../raw-request.ts'
 
 /** One of the two nodes that are compared. */

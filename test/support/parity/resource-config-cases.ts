@@ -1,10 +1,10 @@
 // Configs of groups, client metrics subscriptions, loggers and brokers, altered and described, as both nodes must
 // answer.
-import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { DescribeConfigsApi } from '../../../src/protocol/messages/32-describe-configs.ts'
-import { AlterConfigsApi } from '../../../src/protocol/messages/33-alter-configs.ts'
-import { IncrementalAlterConfigsApi } from '../../../src/protocol/messages/44-incremental-alter-configs.ts'
-import { ListConfigResourcesApi } from '../../../src/protocol/messages/74-list-config-resources.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
+import { DescribeConfigsApi } from '../../../src/kafka/protocol/messages/32-describe-configs.ts'
+import { AlterConfigsApi } from '../../../src/kafka/protocol/messages/33-alter-configs.ts'
+import { IncrementalAlterConfigsApi } from '../../../src/kafka/protocol/messages/44-incremental-alter-configs.ts'
+import { ListConfigResourcesApi } from '../../../src/kafka/protocol/messages/74-list-config-resources.ts'
 import { eventually } from '../eventually.ts'
 import { type ParityCase, parityCase, sortedBy } from './parity-case.ts'
 import { type Peer, send } from './raw-exchange.ts'

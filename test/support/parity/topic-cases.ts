@@ -2,19 +2,22 @@
 // must answer them.
 
 import { type Uuid, ZERO_UUID } from '../../../src/core/uuid.ts'
-import { MetadataApi, type MetadataRequest } from '../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi, type CreateTopicsRequest } from '../../../src/protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi, type DeleteTopicsRequest } from '../../../src/protocol/messages/20-delete-topics.ts'
+import { MetadataApi, type MetadataRequest } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi, type CreateTopicsRequest } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { DeleteTopicsApi, type DeleteTopicsRequest } from '../../../src/kafka/protocol/messages/20-delete-topics.ts'
 import {
   CreatePartitionsApi,
   type CreatePartitionsRequest,
-} from '../../../src/protocol/messages/37-create-partitions.ts'
-import { DescribeClusterApi, type DescribeClusterRequest } from '../../../src/protocol/messages/60-describe-cluster.ts'
+} from '../../../src/kafka/protocol/messages/37-create-partitions.ts'
+import {
+  DescribeClusterApi,
+  type DescribeClusterRequest,
+} from '../../../src/kafka/protocol/messages/60-describe-cluster.ts'
 import {
   DescribeTopicPartitionsApi,
   type DescribeTopicPartitionsRequest,
-} from '../../../src/protocol/messages/75-describe-topic-partitions.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+} from '../../../src/kafka/protocol/messages/75-describe-topic-partitions.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy, UNKNOWN_ID } from './parity-case.ts'
 
 type NewTopic = Input<typeof CreateTopicsRequest>['topics'][number]

@@ -1,11 +1,11 @@
 // Topics that go and come back between two cases, each step waited for: a broker of Kafka hears of them after the
 // answer.
 import { strictEqual } from 'node:assert/strict'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { ListOffsetsApi } from '../../../src/protocol/messages/02-list-offsets.ts'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi } from '../../../src/protocol/messages/20-delete-topics.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
+import { ListOffsetsApi } from '../../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { DeleteTopicsApi } from '../../../src/kafka/protocol/messages/20-delete-topics.ts'
 import { eventually } from '../eventually.ts'
 import { everythingIsInForce } from './in-force.ts'
 import type { ParityCase } from './parity-case.ts'

@@ -1,16 +1,16 @@
 // What brokers and administrators ask of transactions, as both nodes must answer it: batched additions, markers, lists
 // and descriptions.
 
-import { errorName } from '../../../src/protocol/errors.ts'
-import { AddPartitionsToTxnApi } from '../../../src/protocol/messages/24-add-partitions-to-txn.ts'
-import { WriteTxnMarkersApi } from '../../../src/protocol/messages/27-write-txn-markers.ts'
-import { DescribeProducersApi } from '../../../src/protocol/messages/61-describe-producers.ts'
-import { DescribeTransactionsApi } from '../../../src/protocol/messages/65-describe-transactions.ts'
+import { errorName } from '../../../src/kafka/protocol/errors.ts'
+import { AddPartitionsToTxnApi } from '../../../src/kafka/protocol/messages/24-add-partitions-to-txn.ts'
+import { WriteTxnMarkersApi } from '../../../src/kafka/protocol/messages/27-write-txn-markers.ts'
+import { DescribeProducersApi } from '../../../src/kafka/protocol/messages/61-describe-producers.ts'
+import { DescribeTransactionsApi } from '../../../src/kafka/protocol/messages/65-describe-transactions.ts'
 import {
   ListTransactionsApi,
   type ListTransactionsRequest,
-} from '../../../src/protocol/messages/66-list-transactions.ts'
-import type { Input } from '../../../src/protocol/schema/message.ts'
+} from '../../../src/kafka/protocol/messages/66-list-transactions.ts'
+import type { Input } from '../../../src/kafka/protocol/schema/message.ts'
 import { type ParityCase, parityCase, sortedBy } from './parity-case.ts'
 import { type Peer, send } from './raw-exchange.ts'
 import { producerOf, recorded, settled, transactionCase, written } from './transaction-cases.ts'

@@ -1,9 +1,9 @@
 // Transactions as both nodes must carry them out: every version of every request, what is refused with which error, and
 // what is recorded.
 import { strictEqual } from 'node:assert/strict'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
-import { FindCoordinatorApi } from '../../../src/protocol/messages/10-find-coordinator.ts'
-import { DescribeTransactionsApi } from '../../../src/protocol/messages/65-describe-transactions.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
+import { FindCoordinatorApi } from '../../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { DescribeTransactionsApi } from '../../../src/kafka/protocol/messages/65-describe-transactions.ts'
 import { eventually } from '../eventually.ts'
 import type { ParityCase } from './parity-case.ts'
 import { type Peer, send } from './raw-exchange.ts'

@@ -1,14 +1,14 @@
 // What the two nodes have written of transactions, read through Fetch: the records of `__transaction_state` and the
 // batches of a partition.
 
-import { partitionForKey } from '../../../src/coordinator/runtime/key-partition.ts'
-import { decodeTransaction } from '../../../src/coordinator/transactions/transaction-records.ts'
-import { type BatchHeader, isControl, isTransactional } from '../../../src/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { decodeControlRecord } from '../../../src/protocol/batches/control-batch.ts'
-import { recordsOf } from '../../../src/protocol/batches/records-of.ts'
-import { FetchApi } from '../../../src/protocol/messages/01-fetch.ts'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
+import { partitionForKey } from '../../../src/broker/coordinator/runtime/key-partition.ts'
+import { decodeTransaction } from '../../../src/broker/coordinator/transactions/transaction-records.ts'
+import { type BatchHeader, isControl, isTransactional } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../../src/kafka/protocol/batches/control-batch.ts'
+import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
+import { FetchApi } from '../../../src/kafka/protocol/messages/01-fetch.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
 import { type Peer, send } from './raw-exchange.ts'
 import { idName } from './transactional-peer.ts'
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createConnection, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { FetchApi, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts'
+import { FetchApi, FetchResponse } from '../../../src/kafka/protocol/messages/01-fetch.ts'
 
 const FLEXIBLE_FETCH = 12
 /** The broker responds at once while it has records, so a fetcher would spin. */

@@ -15,10 +15,10 @@ const SUITE_PROCESS = join(import.meta.dirname, 'suite-process.ts')
  */
 const UNIT_SHARDS: Readonly<Record<string, RegExp>> = {
   engine: /^src\/link\/tests\//,
-  broker: /^src\/(broker|controller|coordinator|log|metadata|replica)\//,
-  interfaces: /^src\/(cli|rest|admin|ui|mirror-maker)\//,
-  kafka: /^src\/(protocol|network|client|source)\//,
-  destination: /^src\/destination\//,
+  broker: /^src\/broker\//,
+  interfaces: /^src\/(cli|rest|admin|ui)\//,
+  kafka: /^src\/(kafka|adapters\/source)\//,
+  destination: /^src\/adapters\/destination\//,
   link: /^src\/link\//,
   others: /./,
 }

@@ -1,8 +1,8 @@
 // What one broker of a real cluster tells about a topic, epochs included, which Kafka's clients keep to themselves.
-import type { BrokerConnection } from '../../../src/network/broker-connection.ts'
-import { MetadataApi } from '../../../src/protocol/messages/03-metadata.ts'
-import { DescribeConfigsApi } from '../../../src/protocol/messages/32-describe-configs.ts'
-import { DescribeQuorumApi } from '../../../src/protocol/messages/55-describe-quorum.ts'
+import type { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
+import { MetadataApi } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { DescribeConfigsApi } from '../../../src/kafka/protocol/messages/32-describe-configs.ts'
+import { DescribeQuorumApi } from '../../../src/kafka/protocol/messages/55-describe-quorum.ts'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { withBroker } from '../clients/direct.ts'
 

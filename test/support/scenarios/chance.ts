@@ -1,5 +1,5 @@
 // Choices of the randomised suites: every one follows from the seed that is printed.
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 
 /** `LOCKSTEP_ROUNDS`, or the number that CI has time for. */
 export const chosenRounds = (inCi: number): number => Number(process.env['LOCKSTEP_ROUNDS'] ?? inCi)

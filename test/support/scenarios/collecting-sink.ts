@@ -1,9 +1,9 @@
 /** A mirror partition that only keeps what it gets, checking every batch: the suites read real clusters into it. */
 import { strictEqual } from 'node:assert/strict'
 import type { Uuid } from '../../../src/core/uuid.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { verifyBatch } from '../../../src/kafka/protocol/batches/verify-batch.ts'
 import type { FetchedBatches, FetchPosition, FetchSink, TransientFetchError } from '../../../src/link/ports/index.ts'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { verifyBatch } from '../../../src/protocol/batches/verify-batch.ts'
 
 /** Follows the source wherever it says that its log is. */
 export class CollectingSink implements FetchSink {

@@ -1,8 +1,8 @@
 // Two long-lived Java producers of the host cluster, and source records that carry their producer ids.
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
-import { isTransactional, readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
+import { isTransactional, readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'
 import { batchField, dumpLog } from './logs.ts'

@@ -110,7 +110,7 @@ export const otherInvocations: readonly Invocation[] = [
   ),
   invocation('export --link copies', /^links:\n {2}- name: copies\n/),
   invocation('apply -f -', /^No changes\.\n$/, { input: 'links: [{ name: absent, state: deleted }]' }),
-  invocation('import mirror-maker src/mirror-maker/fakes/strimzi.yaml', /^links:\n {2}- name: west\n/m),
+  invocation('import mirror-maker src/cli/mirror-maker/fakes/strimzi.yaml', /^links:\n {2}- name: west\n/m),
   invocation('user hash alice', /^alice: \S+\n$/, { input: 'secret\n' }),
   invocation('tail read src/cli/fakes/cut-off.log', /cut-off\.log +10 +\S+ \S+ +aborted +c +paid/),
   invocation('completion bash', /complete -F _lockstep/),

@@ -1,9 +1,9 @@
 // Damage on the disk of a source or a mirror; used by suites.
 import { ok } from 'node:assert/strict'
 import { open, readFile, truncate } from 'node:fs/promises'
-import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../src/protocol/batches/batch-iteration.ts'
-import { crc32c } from '../../../src/protocol/batches/crc32c.ts'
+import { readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { crc32c } from '../../../src/kafka/protocol/batches/crc32c.ts'
 import type { TopicSide } from './topic-side.ts'
 
 /** Flips a bit of the last byte of a partition's first batch on the disk of the source; doing it again repairs it. */

@@ -1,6 +1,6 @@
 // Producers that write to a source without pause, chosen by a seed: the load under which nodes are killed; used by
 // suites and the soak.
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { integerBelow, pick } from './chance.ts'
 import type { ProduceArgs, TopicSide } from './topic-side.ts'
 

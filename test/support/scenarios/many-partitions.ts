@@ -1,16 +1,16 @@
 // Many topics and partitions in one node: created, written and asked for their ends in large requests; used by a suite
 // and by bench/.
 
-import { mapBounded } from '../../../src/core/bounded-work.ts'
-import { systemClock } from '../../../src/core/clock.ts'
-import { BrokerConnection } from '../../../src/network/broker-connection.ts'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { ProduceApi } from '../../../src/protocol/messages/00-produce.ts'
-import { FetchApi } from '../../../src/protocol/messages/01-fetch.ts'
-import { ListOffsetsApi } from '../../../src/protocol/messages/02-list-offsets.ts'
-import { OffsetCommitApi } from '../../../src/protocol/messages/08-offset-commit.ts'
-import { FindCoordinatorApi } from '../../../src/protocol/messages/10-find-coordinator.ts'
-import { CreateTopicsApi } from '../../../src/protocol/messages/19-create-topics.ts'
+import { mapBounded } from '../../../src/core/async/bounded-work.ts'
+import { systemClock } from '../../../src/core/async/clock.ts'
+import { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
+import { FetchApi } from '../../../src/kafka/protocol/messages/01-fetch.ts'
+import { ListOffsetsApi } from '../../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { OffsetCommitApi } from '../../../src/kafka/protocol/messages/08-offset-commit.ts'
+import { FindCoordinatorApi } from '../../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { CreateTopicsApi } from '../../../src/kafka/protocol/messages/19-create-topics.ts'
 
 const LATEST = -1n
 const REQUEST_TIMEOUT_MS = 300_000

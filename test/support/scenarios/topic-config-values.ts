@@ -1,7 +1,7 @@
 /**
  * Generates topic configs across the whole range that Kafka accepts. The bounds are Kafka's, not read from our tables.
  */
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import { integerBelow, pick } from './chance.ts'
 
 const INT_MAX = 2n ** 31n - 1n

@@ -1,8 +1,8 @@
 // The cases of the authorization suite, asked of two brokers of one cluster: who leads what differs between them, who
 // may what must not; the suite of joined security compares them.
 import type { Uuid } from '../../../src/core/uuid.ts'
-import type { BrokerConnection } from '../../../src/network/broker-connection.ts'
-import { ConnectionError } from '../../../src/network/connection-error.ts'
+import type { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
+import { ConnectionError } from '../../../src/kafka/network/connection-error.ts'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { connectTo } from '../clients/direct.ts'
 import type { AccessCase } from '../parity/authorization/access-case.ts'

@@ -1,14 +1,14 @@
 // Waits until brokers have heard of ACLs: each judges by what it knows, and whoever grants is answered before; used by
 // the secured cluster.
 import { strictEqual } from 'node:assert/strict'
-import { ALL_OPERATIONS, ANY } from '../../../src/metadata/acl.ts'
+import { ALL_OPERATIONS, ANY } from '../../../src/broker/metadata/acl.ts'
 import {
   AclOperation,
   type AclOperationName,
   AclResource,
   type AclResourceName,
-} from '../../../src/metadata/authorizer.ts'
-import { DescribeAclsApi } from '../../../src/protocol/messages/29-describe-acls.ts'
+} from '../../../src/broker/metadata/authorizer.ts'
+import { DescribeAclsApi } from '../../../src/kafka/protocol/messages/29-describe-acls.ts'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'

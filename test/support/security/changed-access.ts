@@ -1,7 +1,7 @@
 /** The requests with which another administrator changes access at the destination, while a link mirrors. */
 import { deepStrictEqual, match, rejects, strictEqual } from 'node:assert/strict'
-import { CreateDelegationTokenApi } from '../../../src/protocol/messages/38-create-delegation-token.ts'
-import { ExpireDelegationTokenApi } from '../../../src/protocol/messages/40-expire-delegation-token.ts'
+import { CreateDelegationTokenApi } from '../../../src/kafka/protocol/messages/38-create-delegation-token.ts'
+import { ExpireDelegationTokenApi } from '../../../src/kafka/protocol/messages/40-expire-delegation-token.ts'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { jaasConfig } from '../clients/client-security.ts'
 import { withBroker } from '../clients/direct.ts'

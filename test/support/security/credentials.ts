@@ -3,7 +3,7 @@
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { makeAuthority } from '../../../src/network/tls/fakes/test-certificates.ts'
+import { makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
 import { runTool } from '../child-process.ts'
 
 /** Whoever logs in as this one may do everything. */

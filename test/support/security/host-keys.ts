@@ -2,7 +2,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:tls'
-import { makeAuthority } from '../../../src/network/tls/fakes/test-certificates.ts'
+import { makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
 import { javaProperties } from '../clients/client-security.ts'
 import { eventually } from '../eventually.ts'
 import { LockstepNode } from '../lockstep-process.ts'

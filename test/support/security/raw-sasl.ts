@@ -1,12 +1,12 @@
 // Logins request by request, right and wrong, sent as bytes to two servers whose answers are compared; a test of the
 // security suite.
 import { deepStrictEqual } from 'node:assert/strict'
-import { frameOf, RawClient } from '../../../src/network/fakes/raw-client.ts'
-import { MetadataRequest } from '../../../src/protocol/messages/03-metadata.ts'
-import { SaslHandshakeRequest } from '../../../src/protocol/messages/17-sasl-handshake.ts'
-import { ApiVersionsRequest } from '../../../src/protocol/messages/18-api-versions.ts'
-import { SaslAuthenticateRequest } from '../../../src/protocol/messages/36-sasl-authenticate.ts'
-import { RequestHeader } from '../../../src/protocol/messages/header.ts'
+import { frameOf, RawClient } from '../../../src/kafka/network/fakes/raw-client.ts'
+import { MetadataRequest } from '../../../src/kafka/protocol/messages/03-metadata.ts'
+import { SaslHandshakeRequest } from '../../../src/kafka/protocol/messages/17-sasl-handshake.ts'
+import { ApiVersionsRequest } from '../../../src/kafka/protocol/messages/18-api-versions.ts'
+import { SaslAuthenticateRequest } from '../../../src/kafka/protocol/messages/36-sasl-authenticate.ts'
+import { RequestHeader } from '../../../src/kafka/protocol/messages/header.ts'
 import { ADMIN, GUEST } from './credentials.ts'
 
 const API_VERSIONS = 18

@@ -1,7 +1,7 @@
 // SCRAM or mutual TLS, and the StandardAuthorizer for a Kafka cluster that a node joins, and the rights of that node;
 // the destinations of scenarios stand on it.
 import { strictEqual } from 'node:assert/strict'
-import { CreateAclsApi } from '../../../src/protocol/messages/30-create-acls.ts'
+import { CreateAclsApi } from '../../../src/kafka/protocol/messages/30-create-acls.ts'
 import type { ClientSecurity } from '../clients/client-record.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'

@@ -3,13 +3,13 @@
  * thrown.
  */
 import type { Uuid } from '../../../src/core/uuid.ts'
+import { type BatchHeader, isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { isForwardedProducerId } from '../../../src/kafka/protocol/batches/forwarded-producer-id.ts'
 import { linkConfigRows } from '../../../src/link/config/link-config-rows.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import { DesiredState } from '../../../src/link/state/desired-state.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { decodeStateRecord } from '../../../src/link/state/records/record-codec.ts'
-import { type BatchHeader, isControl } from '../../../src/protocol/batches/batch-header.ts'
-import { isForwardedProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
 import { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf } from './link-names.ts'

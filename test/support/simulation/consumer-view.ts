@@ -1,7 +1,8 @@
 /** What a read_committed consumer makes of the batches of a log, at the source or in a mirror. */
+
+import { type BatchHeader, isControl, isTransactional } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { type DecodedRecord, recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
 import { markerOf } from '../../../src/link/mirror/partition/batch-reader.ts'
-import { type BatchHeader, isControl, isTransactional } from '../../../src/protocol/batches/batch-header.ts'
-import { type DecodedRecord, recordsOf } from '../../../src/protocol/batches/records-of.ts'
 
 export interface StoredBatch {
   readonly header: BatchHeader

@@ -1,11 +1,11 @@
 /** The cutovers of a history: what the operator requests, and what must hold of their promotes and write blocks. */
 import type { Uuid } from '../../../src/core/uuid.ts'
+import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import type { DesiredState } from '../../../src/link/state/desired-state.ts'
 import { blockedTopicsOf, isInProgress, lateBlocksOf } from '../../../src/link/state/records/cutover-record.ts'
 import type { LinkRecord } from '../../../src/link/state/records/link-record.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { recordKinds } from '../../../src/link/state/records/state-key.ts'
-import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import type { Action } from './action.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { linkOf, sourceTopicNames } from './link-names.ts'

@@ -2,7 +2,7 @@
  * What a history may contain. Each seed enables a subset (swarm testing), because faults that always occur together
  * keep long procedures from completing, and hide each other.
  */
-import type { Random } from '../../../src/core/random.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 
 /** The share of the histories that have each feature. */
 const shares = {

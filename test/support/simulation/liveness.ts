@@ -1,7 +1,8 @@
 /** A mirror fails only for a cause that its history contains. Once faults have stopped, all the others catch up. */
+
+import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { MirrorRecord, PartitionFailure } from '../../../src/link/state/records/mirror-record.ts'
-import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { progressTopic } from './link-names.ts'
 import type { SourceLog } from './source-log.ts'

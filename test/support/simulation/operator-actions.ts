@@ -1,5 +1,5 @@
 /** What operators ask our node for in the simulation: links, mirrors, verbs, properties. Answers are not waited for. */
-import type { MirrorAction } from '../../../src/core/mirror-actions.ts'
+import type { MirrorAction } from '../../../src/core/vocabulary/mirror-actions.ts'
 import { linkRequest, mirrorRequest } from '../../../src/link/fakes/engine-fixture.ts'
 import { syncingSchemas } from '../../../src/link/fakes/fake-registries.ts'
 import { type Action, needing } from './action.ts'

@@ -1,7 +1,7 @@
 /**
  * Is what a mirror holds a prefix of a history of its source, holes kept and losses declared? Pure; the checks use it.
  */
-import type { BatchHeader } from '../../../src/protocol/batches/batch-header.ts'
+import type { BatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import type { StoredBatch } from './consumer-view.ts'
 import type { History } from './source-log.ts'
 

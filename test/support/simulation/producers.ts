@@ -2,15 +2,15 @@
  * Producers that write to the mirrors of a link that forwards, with the part of the broker that follows the engine's
  * routes. Each has one batch in flight, and retries it until it is acknowledged or the topic has become writable.
  */
-import { onAbort } from '../../../src/core/abort.ts'
-import { sleep } from '../../../src/core/clock.ts'
-import type { OpenRoute } from '../../../src/core/produce-forwarding.ts'
+import { onAbort } from '../../../src/core/async/abort.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
+import type { OpenRoute } from '../../../src/core/vocabulary/produce-forwarding.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { forwardedProducerId, localProducerId } from '../../../src/kafka/protocol/batches/forwarded-producer-id.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { forwardedProducerId, localProducerId } from '../../../src/protocol/batches/forwarded-producer-id.ts'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
 import type { CutoverWatch } from './cutovers.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { waitsForLostData } from './liveness.ts'

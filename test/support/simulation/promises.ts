@@ -2,8 +2,9 @@
  * What our node has acknowledged, and what must therefore hold from then on, whatever is killed. Kept by the actions,
  * read by the checks.
  */
-import type { MirrorAction } from '../../../src/core/mirror-actions.ts'
+
 import type { Uuid } from '../../../src/core/uuid.ts'
+import type { MirrorAction } from '../../../src/core/vocabulary/mirror-actions.ts'
 import type { LinkName } from './link-names.ts'
 
 /** An acknowledged result of the last verb on a mirror; forgotten when the next one is asked for. */

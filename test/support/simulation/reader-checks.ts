@@ -1,6 +1,7 @@
 /** What applications observe in a mirror: the outcomes of transactions, and the keys of a compacted topic. */
+
+import { REPAIR_HEADER } from '../../../src/kafka/protocol/batches/filler-record.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
-import { REPAIR_HEADER } from '../../../src/protocol/batches/filler-record.ts'
 import { dataRecordsOf, latestRecords, openTransactionsOf, transactionsOf } from './consumer-view.ts'
 import type { SourceLog } from './source-log.ts'
 

@@ -4,11 +4,11 @@
  * or if a warning names the group.
  */
 
-import { textsOf } from '../../../src/core/warnings.ts'
+import { textsOf } from '../../../src/core/vocabulary/warnings.ts'
+import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
-import { isControl } from '../../../src/protocol/batches/batch-header.ts'
 import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
 import type { SimulationFixture } from './fixture.ts'
 import { excludedTopic, type LinkName, linkOf, progressTopic } from './link-names.ts'

@@ -2,7 +2,7 @@
  * Fetches one partition of the simulated source for one process, under the contract of the fetcher's port. Made by the
  * simulated source.
  */
-import { sleep } from '../../../src/core/clock.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
 import type { FetchedBatches, FetchSink, SinkDecision } from '../../../src/link/ports/index.ts'
 import type { SimulatedProcess } from './simulated-process.ts'
 import type { SourceLog } from './source-log.ts'

@@ -1,7 +1,8 @@
 /** One incarnation of a node: its engine, and the ports through which that reaches the simulated world. */
+
+import { withDeadline } from '../../../src/core/async/time-limit.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { silentLogger } from '../../../src/core/logger.ts'
-import { withDeadline } from '../../../src/core/time-limit.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
 import { type ClusterNodes, type NodeEngine, NodeUnreachable } from '../../../src/link/api/node-api.ts'
 import { Engine } from '../../../src/link/engine.ts'

@@ -3,10 +3,10 @@
  * never end.
  */
 
-import type { Clock, Timer } from '../../../src/core/clock.ts'
-import { sleep } from '../../../src/core/clock.ts'
+import type { Clock, Timer } from '../../../src/core/async/clock.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
+import type { Random } from '../../../src/core/async/random.ts'
 import type { ManualClock } from '../../../src/core/fakes/manual-clock.ts'
-import type { Random } from '../../../src/core/random.ts'
 import { CrashingProcess } from '../../../src/link/fakes/crashing-process.ts'
 import { NotLinkCoordinator } from '../../../src/link/ports/index.ts'
 

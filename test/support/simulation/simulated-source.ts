@@ -1,6 +1,7 @@
 /** The simulated source as one process of ours sees it: questions and fetches that take time and may get no answer. */
 
-import { sleep } from '../../../src/core/clock.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import {
   type AclBinding,
@@ -13,7 +14,6 @@ import {
   type SourceTopic,
   type SourceTopicConfig,
 } from '../../../src/link/ports/index.ts'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
 import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
 import { type NetworkFaults, SimulatedFetch } from './simulated-fetch.ts'
 import type { SimulatedProcess } from './simulated-process.ts'

@@ -2,10 +2,11 @@
  * `__lockstep_state` and `__lockstep_status` as one process sees them. An append whose response was lost is durable all
  * the same, and is replayed before the next one.
  */
-import { sleep } from '../../../src/core/clock.ts'
-import { SerialQueue } from '../../../src/core/serial-queue.ts'
-import { PendingProposals } from '../../../src/destination/internal-topics/pending-proposals.ts'
-import { decodeProposal } from '../../../src/destination/internal-topics/proposal-codec.ts'
+
+import { PendingProposals } from '../../../src/adapters/destination/internal-topics/pending-proposals.ts'
+import { decodeProposal } from '../../../src/adapters/destination/internal-topics/proposal-codec.ts'
+import { sleep } from '../../../src/core/async/clock.ts'
+import { SerialQueue } from '../../../src/core/async/serial-queue.ts'
 import type {
   ProposalRefusal,
   StateLeadership,

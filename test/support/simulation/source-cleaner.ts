@@ -1,7 +1,7 @@
 /** One pass of the cleaner over a partition of the simulated source. The product's cleaner has Kafka's rules. */
-import { cleanBatch, type LastRecord } from '../../../src/log/cleaner/clean-batch.ts'
-import { CleanedTransactions } from '../../../src/log/cleaner/cleaned-transactions.ts'
-import { hasProducerId, isControl, readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
+import { cleanBatch, type LastRecord } from '../../../src/broker/log/cleaner/clean-batch.ts'
+import { CleanedTransactions } from '../../../src/broker/log/cleaner/cleaned-transactions.ts'
+import { hasProducerId, isControl, readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { latestRecords, type StoredBatch, transactionsOf } from './consumer-view.ts'
 
 export interface CleaningPass {

@@ -2,12 +2,12 @@
  * One source partition of the simulation: its log, its leader epochs, and every history that it ever had. Driven by the
  * random actions.
  */
-import type { Clock } from '../../../src/core/clock.ts'
-import type { Random } from '../../../src/core/random.ts'
-import { readBatchHeader } from '../../../src/protocol/batches/batch-header.ts'
-import { buildBatch } from '../../../src/protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../src/protocol/batches/control-batch.ts'
-import { restampBatch } from '../../../src/protocol/batches/restamp-batch.ts'
+import type { Clock } from '../../../src/core/async/clock.ts'
+import type { Random } from '../../../src/core/async/random.ts'
+import { readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../src/kafka/protocol/batches/control-batch.ts'
+import { restampBatch } from '../../../src/kafka/protocol/batches/restamp-batch.ts'
 import { openTransactionsOf, type StoredBatch } from './consumer-view.ts'
 import { cleaned } from './source-cleaner.ts'
 

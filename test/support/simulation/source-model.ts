@@ -2,7 +2,7 @@
  * The source cluster of the simulation: topics that outlive every process here, and what is wrong with it at the
  * moment.
  */
-import type { Clock } from '../../../src/core/clock.ts'
+import type { Clock } from '../../../src/core/async/clock.ts'
 import { randomUuid, type Uuid } from '../../../src/core/uuid.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import type { AclBinding, GroupOffset, SourceFailure } from '../../../src/link/ports/index.ts'

@@ -2,7 +2,7 @@
  * Sees every state record at the moment at which it is decided, and every write of a sync at the moment at which it
  * happens; kept by the world, asked by the checks.
  */
-import type { Clock } from '../../../src/core/clock.ts'
+import type { Clock } from '../../../src/core/async/clock.ts'
 import type { Uuid } from '../../../src/core/uuid.ts'
 import { aclText } from '../../../src/link/ports/acl-names.ts'
 import type { AclBinding, StateRecord } from '../../../src/link/ports/index.ts'

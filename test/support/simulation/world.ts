@@ -1,8 +1,8 @@
 /** Everything that outlives a process in the simulation. */
 
+import type { Random } from '../../../src/core/async/random.ts'
 import { ManualClock } from '../../../src/core/fakes/manual-clock.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../src/core/random.ts'
 import type { FakePartition } from '../../../src/link/fakes/fake-mirror-log.ts'
 import { FakeRegistries } from '../../../src/link/fakes/fake-registries.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'

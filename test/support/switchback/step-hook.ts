@@ -3,11 +3,11 @@
  * step that the file does not list yet, and adds that step.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
-import { StoredFacts } from '../../../src/destination/client/append/stored-facts.ts'
-import { AclCache } from '../../../src/destination/client/cache/acl-cache.ts'
-import { ConfigCache } from '../../../src/destination/client/cache/config-cache.ts'
-import { ClientTakeover } from '../../../src/destination/client/client-takeover.ts'
-import { TopicAdmin } from '../../../src/destination/client/topic-admin.ts'
+import { StoredFacts } from '../../../src/adapters/destination/client/append/stored-facts.ts'
+import { AclCache } from '../../../src/adapters/destination/client/cache/acl-cache.ts'
+import { ConfigCache } from '../../../src/adapters/destination/client/cache/config-cache.ts'
+import { ClientTakeover } from '../../../src/adapters/destination/client/client-takeover.ts'
+import { TopicAdmin } from '../../../src/adapters/destination/client/topic-admin.ts'
 import { MirrorChanges } from '../../../src/link/state/mirror-changes.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 

@@ -1,14 +1,14 @@
 /** What can keep a topic with records from becoming a client-mode mirror. Each scenario has its own topics. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
-import { findCoordinators } from '../../../src/client/group-requests.ts'
+import { findCoordinators } from '../../../src/kafka/client/group-requests.ts'
 import {
   addPartitionToTransaction,
   endTransaction,
   initProducerId,
   over,
   type SendInVersions,
-} from '../../../src/client/transaction-requests.ts'
-import { ErrorCode } from '../../../src/protocol/errors.ts'
+} from '../../../src/kafka/client/transaction-requests.ts'
+import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'
 import { rangesOf } from '../managed/service-site.ts'

@@ -1,7 +1,7 @@
 /** A company's certificates. The nodes' own are short-lived, and a timer renews them as a certificate manager would. */
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { makeAuthority } from '../../../src/network/tls/fakes/test-certificates.ts'
+import { makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
 
 const AUTHORITIES = 8
 const LIFETIME_DAYS = 75 / 86_400

@@ -4,7 +4,7 @@ import type { AdminClient } from '../../../admin/admin-client.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
-import { forEachBounded } from '../../../core/bounded-work.ts'
+import { forEachBounded } from '../../../core/async/bounded-work.ts'
 import { isRefused } from '../mirror/alter-rows.ts'
 import {
   AUTO_CREATE,

@@ -1,5 +1,5 @@
 /** `lockstep export`: prints links and their mirrors as a file for `lockstep apply`. */
-import { forEachBounded } from '../../../core/bounded-work.ts'
+import { forEachBounded } from '../../../core/async/bounded-work.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'

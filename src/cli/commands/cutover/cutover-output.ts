@@ -1,10 +1,10 @@
 /** Prints the readiness report and the result of a cutover. */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { remedyCommands } from '../../../core/findings.ts'
-import { RESTART_CLIENTS } from '../../../core/mirror-actions.ts'
+import { remedyCommands } from '../../../core/vocabulary/findings.ts'
+import { RESTART_CLIENTS } from '../../../core/vocabulary/mirror-actions.ts'
 import type { CutoverData, ReadinessData } from '../../../rest/schemas/cutover.ts'
-import { blockText, writableText } from '../../../rest/schemas/cutover-text.ts'
+import { blockText, writableText } from '../../../rest/text/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printCommands, printData, printRows, printText, printWarnings } from '../../output.ts'
 import { counted } from '../../words.ts'

@@ -2,10 +2,10 @@
 import type { AdminClient } from '../../../admin/admin-client.ts'
 import { pause } from '../../../admin/pause.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
-import { CANARY_PREFIX } from '../../../core/canary-names.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { checkRemoval } from '../../../core/evidence.ts'
 import { listed } from '../../../core/listed.ts'
+import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
+import { checkRemoval } from '../../../core/vocabulary/evidence.ts'
 import { counted } from '../../words.ts'
 import { type DrillFinding, found, type Outcome } from './drill-report.ts'
 

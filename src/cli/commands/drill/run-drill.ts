@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AdminClient } from '../../../admin/admin-client.ts'
 import { linkPath, mirrorsPath } from '../../../admin/resource-paths.ts'
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'

@@ -1,11 +1,11 @@
 /** `lockstep link describe` */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { setDetails } from '../../../rest/schemas/consistency-text.ts'
-import { isProgress } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
-import { recoveryNotes } from '../../../rest/schemas/recovery-text.ts'
+import { setDetails } from '../../../rest/text/consistency-text.ts'
+import { isProgress } from '../../../rest/text/health-text.ts'
+import { recoveryNotes } from '../../../rest/text/recovery-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printOne } from '../../output.ts'
 import { catchUpDetails, counted, orUnknown } from '../../words.ts'

@@ -1,7 +1,7 @@
 /** `lockstep link list` */
 
-import { isCatchingUp, linkHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
+import { isCatchingUp, linkHealthOf } from '../../../rest/text/health-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'

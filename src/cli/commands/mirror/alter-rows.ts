@@ -1,8 +1,8 @@
 /** The table that every verb on mirrors prints: a row per partition, or one row with -1 for a refused topic. */
 import { isStillRunning } from '../../../admin/start-mirror-action.ts'
 import { listed } from '../../../core/listed.ts'
-import { endsAtCut } from '../../../rest/schemas/consistency-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import { endsAtCut } from '../../../rest/text/consistency-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows, printText, printWarnings } from '../../output.ts'
 import { byteText, counted } from '../../words.ts'

@@ -5,9 +5,9 @@ import {
   type MirrorActionOptions,
   mirrorActions,
   RESTART_CLIENTS,
-} from '../../../core/mirror-actions.ts'
-import { setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
+} from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import { setOutcomes, withoutSetWarnings } from '../../../rest/text/consistency-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
 import { PartlyFailed } from '../../failure.ts'

@@ -1,10 +1,10 @@
 /** `lockstep mirror describe` */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../../core/mirror-actions.ts'
-import { isCatchingUp, mirrorHealthOf, reasonText } from '../../../rest/schemas/health-text.ts'
+import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
-import { trafficText } from '../../../rest/schemas/traffic-text.ts'
+import { isCatchingUp, mirrorHealthOf, reasonText } from '../../../rest/text/health-text.ts'
+import { trafficText } from '../../../rest/text/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText, grouped } from '../../words.ts'

@@ -1,8 +1,8 @@
 /** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
 import { isStillRunning } from '../../../admin/start-mirror-action.ts'
-import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/schemas/consistency-text.ts'
-import { estimateText, hadStopped } from '../../../rest/schemas/failover-text.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/text/consistency-text.ts'
+import { estimateText, hadStopped } from '../../../rest/text/failover-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printText, printWarnings } from '../../output.ts'

@@ -1,7 +1,8 @@
 /** Prints the result of a failover or its dry run on a screen: what is lost, repeated and at risk, and the next step. */
-import type { SetOutcome } from '../../../rest/schemas/consistency-text.ts'
-import { failoverSummary, type Risk } from '../../../rest/schemas/failover-text.ts'
+
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import type { SetOutcome } from '../../../rest/text/consistency-text.ts'
+import { failoverSummary, type Risk } from '../../../rest/text/failover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { styled } from '../../printable-terminal.ts'
 import { singleLine, wrapText } from '../../text-width.ts'

@@ -1,9 +1,9 @@
 /** `lockstep mirror list` */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { isCatchingUp, lagOf, mirrorHealthOf } from '../../../rest/schemas/health-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
-import { recordRateText } from '../../../rest/schemas/traffic-text.ts'
+import { isCatchingUp, lagOf, mirrorHealthOf } from '../../../rest/text/health-text.ts'
+import { recordRateText } from '../../../rest/text/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'

@@ -1,10 +1,10 @@
 /** The confirmation prompts of mirror actions, which state the impact that a dry run found. */
 
 import { durationText } from '../../../core/duration-text.ts'
-import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import { endsAtCut } from '../../../rest/schemas/consistency-text.ts'
-import { hasUnknownLag } from '../../../rest/schemas/health-text.ts'
+import type { MirrorAction, MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
+import { endsAtCut } from '../../../rest/text/consistency-text.ts'
+import { hasUnknownLag } from '../../../rest/text/health-text.ts'
 import { byteText, counted } from '../../words.ts'
 
 /** Returns sentences, with false for those that do not apply. */

@@ -2,7 +2,7 @@
 
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
 import { durationText } from '../../../core/duration-text.ts'
-import { type MirrorAction, mirrorActions } from '../../../core/mirror-actions.ts'
+import { type MirrorAction, mirrorActions } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'

@@ -1,6 +1,6 @@
 /** `lockstep schema list` */
 
-import { subjectStates } from '../../../core/link-states.ts'
+import { subjectStates } from '../../../core/vocabulary/link-states.ts'
 import type { LinkSubjectData } from '../../../rest/schemas/subjects.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printRows, printText, printWarnings } from '../../output.ts'

@@ -5,10 +5,10 @@ import {
   compressionOf,
   isControl,
   isTransactional,
-} from '../../../protocol/batches/batch-header.ts'
-import { FILLER_HEADER } from '../../../protocol/batches/filler-record.ts'
-import { type RawRecord, rawRecordsIn } from '../../../protocol/batches/raw-records.ts'
-import { recordsOf } from '../../../protocol/batches/records-of.ts'
+} from '../../../kafka/protocol/batches/batch-header.ts'
+import { FILLER_HEADER } from '../../../kafka/protocol/batches/filler-record.ts'
+import { type RawRecord, rawRecordsIn } from '../../../kafka/protocol/batches/raw-records.ts'
+import { recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import { type ExportOrigin, readOrigin } from './export-layout.ts'
 import { type FileBatch, TailFile, type TransactionEnd } from './tail-file.ts'
 

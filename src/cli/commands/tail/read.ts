@@ -1,7 +1,7 @@
 /** `lockstep tail read`: prints the records that a restore or a failover has exported. It needs no node. */
 import { isUtf8 } from 'node:buffer'
-import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import { recordsOf } from '../../../protocol/batches/records-of.ts'
+import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { wholeNumber } from '../../number-option.ts'

@@ -1,10 +1,10 @@
 /** A file of whole record batches, such as the export of a restore or a log segment. It is never read as a whole. */
 import { constants, type FileHandle, open } from 'node:fs/promises'
 import { messageOf } from '../../../core/errors.ts'
-import { type BatchHeader, isControl, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
-import { HEADER_BYTES } from '../../../protocol/batches/batch-layout.ts'
-import { decodeControlRecord } from '../../../protocol/batches/control-batch.ts'
-import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
+import { type BatchHeader, isControl, readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
+import { HEADER_BYTES } from '../../../kafka/protocol/batches/batch-layout.ts'
+import { decodeControlRecord } from '../../../kafka/protocol/batches/control-batch.ts'
+import { verifyBatch } from '../../../kafka/protocol/batches/verify-batch.ts'
 
 /** A batch that claims to be larger is damaged. */
 const BATCH_BYTES_MAX = 1024 * 1024 * 1024

@@ -1,5 +1,5 @@
 /** Bounds the memory that the gap audits of one link use. */
-import { ByteBudget } from '../../../core/byte-budget.ts'
+import { ByteBudget } from '../../../core/async/byte-budget.ts'
 
 const concurrentMax = 4
 const heldBytesMax = 64 * 1024 * 1024

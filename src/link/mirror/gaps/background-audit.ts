@@ -2,10 +2,10 @@
  * Checks the keys of a mirror partition while it keeps mirroring. This takes over when an audit lasts so long that a
  * live source removes more tombstones meanwhile, so that each audit would call for the next.
  */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Logger } from '../../../core/logger.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { RepairParts } from '../partition/repairs.ts'
 import { fillGaps } from './fill-gaps.ts'
 import type { AuditResult } from './gap-audit.ts'

@@ -5,13 +5,13 @@ import {
   isControl,
   isTransactional,
   usesLogAppendTime,
-} from '../../../protocol/batches/batch-header.ts'
-import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
-import { buildBatch } from '../../../protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
-import { REPAIR_HEADER } from '../../../protocol/batches/filler-record.ts'
-import type { RecordInput } from '../../../protocol/batches/record-encoder.ts'
-import { recordsOf } from '../../../protocol/batches/records-of.ts'
+} from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn, bytesOfBatch } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../kafka/protocol/batches/control-batch.ts'
+import { REPAIR_HEADER } from '../../../kafka/protocol/batches/filler-record.ts'
+import type { RecordInput } from '../../../kafka/protocol/batches/record-encoder.ts'
+import { recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import type { OpenTransaction } from '../../ports/index.ts'
 
 /** What waits for a free offset. The functions here remove what they write. */

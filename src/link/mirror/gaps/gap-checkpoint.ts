@@ -1,5 +1,5 @@
 /** Stores what a mirror partition knows about its offset gaps, for the next start and for the next leader. */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

@@ -5,11 +5,11 @@
  * An incident is durable before its repair is appended. After a restart the next gap starts an audit that finds
  * whatever is still to repair, unless the stored checkpoint shows that nothing can have expired.
  */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import { type FetchedBatches, SourceError, type SourceFailure } from '../../ports/index.ts'
 import { ANY_REPLICA } from '../../state/records/source-epochs-record.ts'
 import { appendBatches } from '../partition/append-batches.ts'

@@ -1,10 +1,10 @@
 /** Reads a mirror partition and its source batch by batch, for the searches for lost markers and lost tombstones. */
 
 import { setImmediate as yieldThread } from 'node:timers/promises'
-import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { isPlaceholder } from '../../../protocol/batches/committed-batches.ts'
-import { verifyBatch } from '../../../protocol/batches/verify-batch.ts'
+import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { isPlaceholder } from '../../../kafka/protocol/batches/committed-batches.ts'
+import { verifyBatch } from '../../../kafka/protocol/batches/verify-batch.ts'
 import { comparedAt, type MirrorLog, type OpenTransaction, type SourceCluster } from '../../ports/index.ts'
 import type { ReadBatch } from '../partition/batch-reader.ts'
 import type { BothCopies } from '../partition/compare-batches.ts'

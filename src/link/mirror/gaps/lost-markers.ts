@@ -4,7 +4,7 @@
  * Kafka's cleaner keeps a marker as long as any batch of its transaction exists. Once the batches are gone, the
  * producer's next marker may belong to a later transaction, and following it could commit aborted records.
  */
-import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
+import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import type { OpenTransaction } from '../../ports/index.ts'
 import { markerOf } from '../partition/batch-reader.ts'
 import { FreeOffsets, type LogScan } from './log-scan.ts'

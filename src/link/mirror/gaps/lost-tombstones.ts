@@ -5,8 +5,8 @@
  * mirror's latest value of a key nor a later committed record of it, that later record was a tombstone.
  */
 import { crc32 } from 'node:zlib'
-import { type BatchHeader, isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import { type BatchHeader, isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import { markerOf, type ReadBatch } from '../partition/batch-reader.ts'
 import { FreeOffsets, type LogScan } from './log-scan.ts'
 

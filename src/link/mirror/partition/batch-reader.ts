@@ -1,8 +1,8 @@
 /** Reads one log of a comparison batch by batch. */
 
-import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn, bytesOfBatch } from '../../../protocol/batches/batch-iteration.ts'
-import { decodeControlRecord } from '../../../protocol/batches/control-batch.ts'
+import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn, bytesOfBatch } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { decodeControlRecord } from '../../../kafka/protocol/batches/control-batch.ts'
 
 export interface ReadableEnd {
   /**

@@ -1,9 +1,9 @@
 /** The committed view of a log with interleaved transactions, for every size of read and every start offset. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { buildEndMarker } from '../../../kafka/protocol/batches/control-batch.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
 import { CommittedEnd } from './committed-end.ts'
 

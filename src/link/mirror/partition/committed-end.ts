@@ -1,8 +1,8 @@
 /** Reads a log that has transactions as a read_committed consumer sees it, whichever broker holds the log. */
 
-import { type BatchHeader, isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { committedBatches } from '../../../protocol/batches/committed-batches.ts'
+import { type BatchHeader, isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { committedBatches } from '../../../kafka/protocol/batches/committed-batches.ts'
 import { markerOf, type ReadableEnd } from './batch-reader.ts'
 
 interface Marker {

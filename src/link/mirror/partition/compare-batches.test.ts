@@ -1,8 +1,8 @@
 /** Batches of a mirror beside those of its source, each cleaned in its own way. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
-import { type BatchInput, buildBatch } from '../../../protocol/batches/build-batch.ts'
+import { readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
+import { type BatchInput, buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import { type BothCopies, compareBatch } from './compare-batches.ts'
 
 const record = (offsetDelta: number, value = `value ${offsetDelta}`) => ({

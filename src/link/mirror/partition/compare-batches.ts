@@ -3,9 +3,9 @@
  * because compaction rewrites batches.
  */
 
-import { type BatchHeader, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
+import { type BatchHeader, readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { type DecodedRecord, recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import { type LogComparison, type ReadableLog, type SourceCluster, SourceError } from '../../ports/index.ts'
 import { CommittedEnd } from './committed-end.ts'
 import { compareRecordRange, isSameBytes, type RangeComparison } from './match-records.ts'

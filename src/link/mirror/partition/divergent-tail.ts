@@ -1,8 +1,8 @@
 /** Reads, exports and counts the records that are to be truncated, and waits until the replicas have truncated them too. */
 
-import { type Clock, sleep } from '../../../core/clock.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../../protocol/batches/batch-iteration.ts'
+import { type Clock, sleep } from '../../../core/async/clock.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn, completeBytes } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
 import { minIsrProblem } from './min-isr.ts'
 

@@ -1,6 +1,6 @@
 /** Reads and records the source leader epochs of one mirror partition's offsets. */
 
-import { SerialQueue } from '../../../core/serial-queue.ts'
+import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import { epochsRefusal } from '../../state/proposal-rules.ts'
 import { sourceEpochsStateRecord } from '../../state/records/record-codec.ts'

@@ -1,6 +1,6 @@
 /** Finds the records that clients wrote to a mirror while a Kafka broker led it, for resume, restore and failover. */
 
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

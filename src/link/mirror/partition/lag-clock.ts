@@ -1,5 +1,5 @@
 /** Computes a mirror partition's lag, in offsets and in time, from its fetch responses. */
-import type { Suspensions } from '../../../core/suspensions.ts'
+import type { Suspensions } from '../../../core/async/suspensions.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 
 /** Samples kept; beyond that every second one is dropped, which can only overstate the lag. */

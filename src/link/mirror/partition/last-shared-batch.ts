@@ -2,7 +2,7 @@
  * Finds the last batch that two logs share, with few comparisons however long or compacted they are. It locates the
  * divergence point after a source truncation and for a restore.
  */
-import type { BatchHeader } from '../../../protocol/batches/batch-header.ts'
+import type { BatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
 import {
   type BothCopies,
   compareAndAdvance,

@@ -2,7 +2,7 @@
  * Lets a mirror's log start offset trail the recovery point, and the cut of its consistency set. Kafka Streams deletes what it has committed, and a group
  * that a failover rewinds needs those records again.
  */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 
 /** What a failover would need of one partition. */
 export interface NeededRecords {

@@ -1,8 +1,8 @@
 /** A mirror's offset gaps against a source replica that has compacted less. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildBatch } from '../../../protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../kafka/protocol/batches/control-batch.ts'
 import type { ReadableEnd } from './batch-reader.ts'
 import { compareRecordRange } from './match-records.ts'
 

@@ -2,10 +2,10 @@
  * Pairs the records of a mirror that has its own batches with the committed records of its source. Verify, resume and
  * the divergence check decide what an unpaired record means.
  */
-import { type BatchHeader, isControl } from '../../../protocol/batches/batch-header.ts'
-import { isPlaceholder } from '../../../protocol/batches/committed-batches.ts'
-import { FILLER_HEADER, REPAIR_HEADER } from '../../../protocol/batches/filler-record.ts'
-import { type DecodedRecord, recordsOf } from '../../../protocol/batches/records-of.ts'
+import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { isPlaceholder } from '../../../kafka/protocol/batches/committed-batches.ts'
+import { FILLER_HEADER, REPAIR_HEADER } from '../../../kafka/protocol/batches/filler-record.ts'
+import { type DecodedRecord, recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import { BatchReader, type ReadableEnd, type ReadBatch } from './batch-reader.ts'
 
 /** What the two logs have at one offset. */

@@ -2,7 +2,7 @@
  * The metrics of one mirror partition, which outlast restarts of its pipeline. Views and other nodes read them as a
  * PartitionReport.
  */
-import type { Suspensions } from '../../../core/suspensions.ts'
+import type { Suspensions } from '../../../core/async/suspensions.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState, RateLimit } from '../../ports/index.ts'

@@ -1,10 +1,10 @@
 /** Starts and stops the pipeline of one mirror partition: opens its log, then attaches the source's fetcher. */
 
-import { Backoff } from '../../../core/backoff.ts'
-import { type Clock, sleep } from '../../../core/clock.ts'
+import { Backoff } from '../../../core/async/backoff.ts'
+import { type Clock, sleep } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
+import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { Random } from '../../../core/random.ts'
-import { SerialQueue } from '../../../core/serial-queue.ts'
 import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher } from '../../ports/index.ts'
 import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'

@@ -2,9 +2,9 @@
  * Restarts and reports a mirror partition that makes no progress while its source is ahead. The link's watchdog polls
  * it. A partition that keeps reporting an error, such as an unreachable source, is not restarted.
  */
-import { Backoff } from '../../../core/backoff.ts'
-import type { Clock } from '../../../core/clock.ts'
-import type { Random } from '../../../core/random.ts'
+import { Backoff } from '../../../core/async/backoff.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'
 import type { PartitionPipeline } from './partition-pipeline.ts'
 

@@ -2,9 +2,10 @@
  * Holds back the records of a progress topic until the other mirrors have the data that they describe. Otherwise a
  * source connector would skip that data after a failover.
  */
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+
 import { listed } from '../../../core/listed.ts'
-import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
+import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 
 /** The partition may be mirrored up to this end. */

@@ -4,9 +4,9 @@
  * same condition again.
  */
 
-import type { TruncationEvidence } from '../../../core/evidence.ts'
-import { evidenceToTruncate, type LostRange, lossText } from '../../../core/lost-range.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import type { TruncationEvidence } from '../../../core/vocabulary/evidence.ts'
+import { evidenceToTruncate, type LostRange, lossText } from '../../../core/vocabulary/lost-range.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { MirrorLog } from '../../ports/index.ts'
 import { type BothCopies, endOfBatchesBelow, queryBounds } from './compare-batches.ts'
 import { findDivergencePoint } from './divergence-point.ts'

@@ -1,6 +1,6 @@
 /** Reads the timestamp at which a mirror partition begins, for a destination that writes fillers below it. */
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import type { BothCopies } from './compare-batches.ts'
 
 /** The timestamp of the first record from `offset` on, in the batch at that offset. Otherwise -1, which is safe too. */

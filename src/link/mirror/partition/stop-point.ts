@@ -1,6 +1,6 @@
 /** Where a mirror partition ends when it stops; recorded by stop-mirror and by the decision of a promote. */
 
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import { type FinalLog, resumeOffset } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'

@@ -1,7 +1,7 @@
 /** How mirrored batches are counted as direct or forwarded, and when the result is unknown. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildBatch } from '../../../protocol/batches/build-batch.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import { UNKNOWN_TRAFFIC } from '../../api/traffic-api.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
 import { TrafficMeter } from './traffic-meter.ts'

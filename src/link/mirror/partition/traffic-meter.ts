@@ -3,7 +3,7 @@
  * directly. It reads only batch headers. A forwarded batch is recognized by its producer id or, if it has none, by the
  * offset in the source's produce response. Any other batch counts as direct, so that no producer is overlooked.
  */
-import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
+import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { type ProduceTraffic, UNKNOWN_TRAFFIC } from '../../api/traffic-api.ts'
 
 /** True for a producer id under which this link writes to the source. */

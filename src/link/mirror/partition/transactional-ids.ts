@@ -2,7 +2,7 @@
  * Looks up the transactional ids of the producers that a link mirrors. A batch has only the producer id, and the source
  * that knows its transactional id is lost by the time of a failover.
  */
-import { type Clock, sleep } from '../../../core/clock.ts'
+import { type Clock, sleep } from '../../../core/async/clock.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 
 /** The lookup fills it in later, unless the source does not list the producer. */

@@ -2,7 +2,7 @@
  * Remembers the transactional producers that a mirror partition has received last, for the report of a failover. In
  * client mode, the log does not keep them.
  */
-import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
+import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import type { RecentWriters, TransactionRun } from '../../api/node-api.ts'
 import type { ProducerName, TransactionalIds } from './transactional-ids.ts'
 import type { VerifiedBatches } from './verify-batches.ts'

@@ -2,7 +2,7 @@
  * Finds the offset to which a restore truncates a former source. The recorded stop point narrows the search, and CRCs
  * decide. Changes nothing.
  */
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import {
   type BothCopies,
   endOfBatchesBelow,

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { fc } from '../../../core/fakes/fast-check.ts'
-import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
+import { readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'
 import { type VerifyContext, verifyBatches } from './verify-batches.ts'
 

@@ -1,9 +1,9 @@
 /** The second stage of the pipeline: checks that fetched batches may be appended unchanged. Pure. */
-import { BatchCursor } from '../../../protocol/batches/batch-cursor.ts'
-import { BatchError } from '../../../protocol/batches/batch-error.ts'
-import { NO_LEADER_EPOCH, readBatchHeader } from '../../../protocol/batches/batch-header.ts'
-import { nextBatchPosition } from '../../../protocol/batches/batch-iteration.ts'
-import { verifyBatch, verifyBatchAt } from '../../../protocol/batches/verify-batch.ts'
+import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
+import { BatchError } from '../../../kafka/protocol/batches/batch-error.ts'
+import { NO_LEADER_EPOCH, readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
+import { nextBatchPosition } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { verifyBatch, verifyBatchAt } from '../../../kafka/protocol/batches/verify-batch.ts'
 import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { EpochRange } from '../../state/records/source-epochs-record.ts'
 

@@ -3,15 +3,15 @@
  * `verify` use all of it. It changes nothing, and what it cannot read becomes a finding.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/connect-topics.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { finding, worstFirst } from '../../../core/findings.ts'
-import { healthReasons } from '../../../core/health-reasons.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
+import { finding, worstFirst } from '../../../core/vocabulary/findings.ts'
+import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { isComparable } from '../../comparison/expected-records.ts'

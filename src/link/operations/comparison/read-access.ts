@@ -1,7 +1,7 @@
 /** Reads from both clusters who may use a link's topics, groups and transactional ids, and compares that. */
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { CutoverSettings } from '../../../core/cutover-settings.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { CutoverSettings } from '../../../core/vocabulary/cutover-settings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import {
   type AccessComparison,

@@ -1,7 +1,7 @@
 /** Finds the permissions that the primary has revoked, and that a failover would give back. */
 import { aclCommand } from '../../../core/acl-command.ts'
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { AccessComparison } from '../../comparison/compare-access.ts'
 import { allowed, EffectiveAccess } from '../../comparison/effective-access.ts'

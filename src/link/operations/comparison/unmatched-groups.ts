@@ -1,9 +1,9 @@
 /** Finds the groups that have offsets in mirrored topics on only one of the clusters, and that no sync will correct. */
-import { abortable } from '../../../core/abort.ts'
-import { mapAll } from '../../../core/bounded-work.ts'
-import { finding } from '../../../core/findings.ts'
+import { abortable } from '../../../core/async/abort.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { decidingFilters, parseNameFilters } from '../../config/name-filters.ts'

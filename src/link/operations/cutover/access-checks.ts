@@ -1,7 +1,7 @@
 /** The readiness checks of the write block. */
 
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
 import type { ClusterAcls } from '../../ports/index.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'

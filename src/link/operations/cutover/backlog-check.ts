@@ -3,8 +3,8 @@
  * stopped committing, and a consumer commits until it has worked off its backlog.
  */
 
-import { sleep } from '../../../core/clock.ts'
-import { finding } from '../../../core/findings.ts'
+import { sleep } from '../../../core/async/clock.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { COMMIT_INTERVAL_MS, hasMoved, type Positions, positionsOf } from '../../tasks/groups/group-activity.ts'
 import { type ReadingGroup, readGroups } from '../../tasks/groups/source-groups.ts'

@@ -3,9 +3,9 @@
  * arrives after its rollback, and lifts blocks at the operator's request.
  */
 
-import { sleep } from '../../../core/clock.ts'
+import { sleep } from '../../../core/async/clock.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverRecord, SourceBlock, UnblockRequest, UnblockResult } from '../../api/cutover-api.ts'
 import { linkError } from '../../api/errors.ts'

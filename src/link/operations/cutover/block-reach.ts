@@ -1,6 +1,7 @@
 /** The readiness check of the producers that a write block would not stop, or would stop without an error. */
-import { finding } from '../../../core/findings.ts'
+
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { CutoverRequest, Finding } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { AclBinding, ClusterAcls } from '../../ports/index.ts'

@@ -1,5 +1,5 @@
 /** What the readiness checks and the steps of a cutover use of one running link. */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

@@ -1,10 +1,10 @@
 /** The work of a cutover in each state. A step is polled until it returns the next state, and is safe to repeat. */
 
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { textsOf } from '../../../core/warnings.ts'
+import { textsOf } from '../../../core/vocabulary/warnings.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
 import { refusalWarnings } from '../../ports/index.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'

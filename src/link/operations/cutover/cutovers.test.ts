@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../../core/warnings.ts'
-import { buildEndMarker } from '../../../protocol/batches/control-batch.ts'
+import { textsOf } from '../../../core/vocabulary/warnings.ts'
+import { buildEndMarker } from '../../../kafka/protocol/batches/control-batch.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture } from '../../fakes/engine-fixture.ts'

@@ -3,15 +3,15 @@
  * step has any effect, so a cutover depends neither on the client that began it nor on this process.
  */
 
-import { abortable, onAbort } from '../../../core/abort.ts'
-import { mapAll } from '../../../core/bounded-work.ts'
-import { sleep } from '../../../core/clock.ts'
+import { abortable, onAbort } from '../../../core/async/abort.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded } from '../../../core/warnings.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import type {
   CutoverRecord,
   CutoverRequest,

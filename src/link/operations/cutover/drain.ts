@@ -4,11 +4,11 @@
  * Forwarded writes are held meanwhile, so they do not count against the quiet period.
  */
 
-import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
-import { finding } from '../../../core/findings.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { mapAll, mapBounded } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { CutoverRecord, Finding } from '../../api/cutover-api.ts'
 import { compareBatch, lastBatchBelow } from '../../mirror/partition/compare-batches.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'

@@ -1,8 +1,8 @@
 /** Cutovers, promotes and rollbacks of a link that forwards: when requests are held, and what is waited for. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { forwardedProducerId } from '../../../protocol/batches/forwarded-producer-id.ts'
-import { ErrorCode } from '../../../protocol/errors.ts'
+import { forwardedProducerId } from '../../../kafka/protocol/batches/forwarded-producer-id.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../../config/forwarding-configs.ts'
 import { batchAt } from '../../fakes/engine-fixture.ts'

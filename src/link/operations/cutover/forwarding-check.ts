@@ -1,8 +1,8 @@
 /** The readiness check of a link that forwards produce requests: whether producers can move, and which have not. */
 
-import { unwritableOf } from '../../../core/cluster-metadata.ts'
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
+import { unwritableOf } from '../../../core/vocabulary/cluster-metadata.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { MirrorView } from '../../api/engine-api.ts'
 import { RETRY_WINDOW_KEY } from '../../config/forwarding-configs.ts'

@@ -1,5 +1,5 @@
 /** Keeps a cutover from holding forwarded producers while it waits for something that does not need the hold. */
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
 import type { CutoverLink } from './cutover-link.ts'
 import { schemaBlockers } from './schema-checks.ts'

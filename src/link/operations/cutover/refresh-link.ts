@@ -1,7 +1,7 @@
 /** Brings what a link knows up to date, so that the readiness report does not fail for a fault that has ended. */
 
-import type { Clock } from '../../../core/clock.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { GroupOffsetView, MirrorView } from '../../api/engine-api.ts'
 import { listedTasks, type TaskName } from '../../api/task-rows.ts'
 import type { LinkRuntime } from '../../runtime/link-runtime.ts'

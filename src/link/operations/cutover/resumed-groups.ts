@@ -3,8 +3,8 @@
  * nothing.
  */
 
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { CutoverGroupView } from '../../api/cutover-status-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { GroupOffset } from '../../ports/index.ts'

@@ -1,6 +1,7 @@
 /** What the readiness report and the steps of a cutover read from schema sync. */
-import { finding } from '../../../core/findings.ts'
+
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { CutoverLink } from './cutover-link.ts'
 

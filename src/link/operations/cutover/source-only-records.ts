@@ -1,10 +1,10 @@
 /** The readiness check for records below the start of a mirror, which are lost when the source is retired. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { counted } from '../../../core/counted.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import { firstSourceRecord } from '../../comparison/source-record.ts'

@@ -1,7 +1,7 @@
 /** The readiness check of open transactions. A cutover waits for each, so one that does not end makes it time out. */
 
-import { sleep } from '../../../core/clock.ts'
-import { finding } from '../../../core/findings.ts'
+import { sleep } from '../../../core/async/clock.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

@@ -4,8 +4,8 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
-import { finding } from '../../../core/findings.ts'
 import { listed } from '../../../core/listed.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { TransactionalWriters } from '../../ports/index.ts'
 import { grantHint } from '../../remote/topics/grant-hint.ts'

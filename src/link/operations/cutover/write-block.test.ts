@@ -3,7 +3,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { textsOf } from '../../../core/warnings.ts'
+import { textsOf } from '../../../core/vocabulary/warnings.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../../fakes/engine-fixture.ts'

@@ -4,8 +4,8 @@
  * reader is locked out. The operations can be repeated, and return what they wait for.
  */
 
-import { checkGrant, checkRemoval } from '../../../core/evidence.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { checkGrant, checkRemoval } from '../../../core/vocabulary/evidence.ts'
 import type { CutoverTopic, SourceBlock } from '../../api/cutover-api.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import { type AclBinding, SourceError } from '../../ports/index.ts'

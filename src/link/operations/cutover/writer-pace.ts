@@ -4,7 +4,7 @@
  * that they wrote steadily before it, and are silent after it for longer than they paused. Each recently written
  * topic needs such a producer, because the producers of one topic prove nothing about those of another.
  */
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
 
 export const OBSERVATION_MS = 3000

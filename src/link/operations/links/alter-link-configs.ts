@@ -1,7 +1,7 @@
 /** Changes the properties of a running link, and applies them to its connections and mirrors at once. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { coded } from '../../../core/warnings.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { AlterLinkOptions, AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { isComparable } from '../../comparison/expected-records.ts'

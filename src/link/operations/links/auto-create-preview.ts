@@ -1,9 +1,9 @@
 /** For the dry runs of a link: the mirrors that auto-creation would add, and those that it cannot. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
 import { UNSHARED } from '../../remote/topics/shared-selection.ts'

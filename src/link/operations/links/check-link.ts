@@ -1,9 +1,9 @@
 /** The checks that precede the creation of a link. The preflight runs the same checks. */
 
 import { OperationalError } from '../../../core/errors.ts'
-import type { Finding } from '../../../core/findings.ts'
 import { isUuid, type Uuid } from '../../../core/uuid.ts'
-import { coded, textsOf, type Warning } from '../../../core/warnings.ts'
+import type { Finding } from '../../../core/vocabulary/findings.ts'
+import { coded, textsOf, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { CheckList } from '../../api/check-list.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'

@@ -1,9 +1,9 @@
 /** Creates a cluster link: runs the checks, then appends one durable record. */
 
-import { sleep } from '../../../core/clock.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { randomUuid } from '../../../core/uuid.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { CreateLinkRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { linkNameQueue, type OperationContext } from '../../runtime/operation-context.ts'

@@ -1,9 +1,9 @@
 /** Deletes a cluster link. A link that still has mirrors requires `force`, which fails them over first. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { Phases } from '../../../core/async/phases.ts'
 import { listed } from '../../../core/listed.ts'
-import { Phases } from '../../../core/phases.ts'
-import { coded, distinct, type Warning } from '../../../core/warnings.ts'
+import { coded, distinct, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { previewSets, recordedSets } from '../../consistency/cut-report.ts'

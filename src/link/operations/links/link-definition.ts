@@ -1,8 +1,8 @@
 /** The node's part of `lockstep export` and `lockstep apply`: it reads and checks definitions, and changes nothing. */
 
-import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
+import { mapAll, mapBounded } from '../../../core/async/bounded-work.ts'
 import { OperationalError } from '../../../core/errors.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { CheckedDefinition, DefinitionRequest, LinkDefinition } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { declaredConfigs, parseDeclaredConfigs } from '../../config/declared-configs.ts'

@@ -1,9 +1,9 @@
 /** Moves a group to this cluster: syncs its last offsets, and then excludes it from the offset sync. */
 
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import { editedFilters } from '../../../core/filter-edits.ts'
-import { leavingText, membersText } from '../../../core/group-members.ts'
 import { listed } from '../../../core/listed.ts'
+import { leavingText, membersText } from '../../../core/vocabulary/group-members.ts'
 import type { MovedGroup } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'

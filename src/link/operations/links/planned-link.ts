@@ -1,7 +1,7 @@
 /** Connects to the source with properties that are not stored yet, for checks that change nothing. */
 
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { connectionSettings } from '../../config/connection-settings.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

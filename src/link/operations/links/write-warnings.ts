@@ -1,5 +1,5 @@
 /** Warns when forwarding is turned on for a link whose principal may not write to the sources of its mirrors. */
-import { unwritableOf } from '../../../core/cluster-metadata.ts'
+import { unwritableOf } from '../../../core/vocabulary/cluster-metadata.ts'
 import { CheckList } from '../../api/check-list.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

@@ -1,5 +1,5 @@
 /** Makes a mirror's log start offsets its start offsets, so that the records below them do not count as missing. */
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorLogState } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

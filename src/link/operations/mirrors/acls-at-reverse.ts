@@ -1,5 +1,5 @@
 /** After a reverse, ACLs flow the other way. That would undo every change of the source that this cluster lacks. */
-import { withDeadline } from '../../../core/time-limit.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { accessFindings } from '../comparison/read-access.ts'

@@ -1,11 +1,11 @@
 /** Runs an action on the mirrors selected by name or pattern. Each gets a result row, and fails independently. */
 
 import { RE2JS } from 're2js'
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
+import { Phases } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
-import type { MirrorAction, MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import { Phases } from '../../../core/phases.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import type { MirrorAction, MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, ExportedRange, MirrorLagView, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'

@@ -5,7 +5,7 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'

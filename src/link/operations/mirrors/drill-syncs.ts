@@ -1,6 +1,6 @@
 /** Runs the periodic syncs of a link before a drill, whose result would otherwise depend on when they last ran. */
 
-import { withDeadline } from '../../../core/time-limit.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskName } from '../../api/task-rows.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

@@ -1,10 +1,10 @@
 /** Failover: makes a mirror writable at once, with the records that it has. The reconciler resumes it after a crash. */
 
+import type { Phase, Phases } from '../../../core/async/phases.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { firstLosses, keepsHistory, stopEffectText, stopLossText } from '../../../core/lost-range.ts'
-import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import type { Phase, Phases } from '../../../core/phases.ts'
-import { coded, type Warning, warned } from '../../../core/warnings.ts'
+import { firstLosses, keepsHistory, stopEffectText, stopLossText } from '../../../core/vocabulary/lost-range.ts'
+import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
+import { coded, type Warning, warned } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'

@@ -1,10 +1,10 @@
 /** Compares the synced groups with the source for a promote or reverse: what it waits for, and what it cannot move. */
 
+import { retryUntil } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded } from '../../../core/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'

@@ -1,10 +1,10 @@
 /** Finds out, before a halted mirror continues, what its source has deleted meanwhile and whether that takes fillers. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
-import { CONTROL_BATCH_READERS } from '../../../core/control-batch-readers.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { isRepartitionTopic } from '../../../core/repartition-topics.ts'
+import { CONTROL_BATCH_READERS } from '../../../core/vocabulary/control-batch-readers.ts'
+import { isRepartitionTopic } from '../../../core/vocabulary/repartition-topics.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 

@@ -3,7 +3,7 @@
  * only the mirror's record holds these values until the topic is released. REST's routes of topic configs call it.
  */
 import { messageOf } from '../../../core/errors.ts'
-import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
+import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigsOf } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

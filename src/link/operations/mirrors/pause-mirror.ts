@@ -1,7 +1,7 @@
 /** Pause: stops fetching a mirror until it is resumed. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { coded } from '../../../core/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import { HOLD_KEY } from '../../config/consistency-configs.ts'
 import { isDecided } from '../../consistency/set-members.ts'
 import { assertTransition, type OperationContext } from '../../runtime/operation-context.ts'

@@ -1,8 +1,8 @@
 /** Validates and plans a new mirror. Changes nothing. */
 
-import { withDeadline } from '../../../core/time-limit.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

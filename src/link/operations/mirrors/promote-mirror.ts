@@ -1,11 +1,11 @@
 /** Promote: the mirror becomes writable once it holds everything that its source has. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { type Phase, Phases } from '../../../core/async/phases.ts'
+import { within } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { type Phase, Phases } from '../../../core/phases.ts'
-import { within } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, distinct, warned } from '../../../core/warnings.ts'
+import { coded, distinct, warned } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { overlapsMax } from '../../mirror/partition/stop-point.ts'
 import { conditionOf, NotLinkCoordinator } from '../../ports/index.ts'

@@ -3,8 +3,8 @@
  * topic to delete. From then on the topic's record cannot change, so no failover can make the topic writable again.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { VALIDATION_TOPIC } from '../../../core/validation-topic.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import type { CreateTopicOptions, DestinationTopic } from '../../ports/index.ts'

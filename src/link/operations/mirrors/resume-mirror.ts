@@ -1,9 +1,9 @@
 /** Resume: a paused mirror continues at its log end. A failed one does too, if its log still matches the source. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import { coded } from '../../../core/warnings.ts'
+import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { compareBatch, queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { divergenceOf, epochEndIfSupported } from '../../mirror/partition/divergence-point.ts'

@@ -1,11 +1,11 @@
 /** Counts the records that a change of a link's or a mirror's configs would delete. It changes nothing. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { counted } from '../../../core/counted.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { keepsLess, type MirrorRetention, type RetentionLimits } from '../../../core/retention-limits.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { keepsLess, type MirrorRetention, type RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { isComparable } from '../../comparison/expected-records.ts'
 import { retentionText } from '../../config/mirror-retention.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'

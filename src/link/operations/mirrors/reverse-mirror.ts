@@ -3,10 +3,10 @@
  * file accepts the request. The Reversal tasks of both clusters complete it.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Phases } from '../../../core/async/phases.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { Phases } from '../../../core/phases.ts'
-import { coded } from '../../../core/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'

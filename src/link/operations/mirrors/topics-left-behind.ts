@@ -3,9 +3,9 @@
  */
 
 import { RE2JS } from 're2js'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { MirrorSelection } from '../../api/engine-api.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import type { SourceTopic } from '../../ports/index.ts'

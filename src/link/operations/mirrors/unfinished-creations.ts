@@ -2,10 +2,11 @@
  * The selected topics of a failover whose mirrors are still being created. They have no records to fail over, and a
  * mirror that appears later would refuse the producers that have moved.
  */
+
+import { within } from '../../../core/async/time-limit.ts'
 import { listed } from '../../../core/listed.ts'
-import { within } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'

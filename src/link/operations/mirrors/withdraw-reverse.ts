@@ -3,9 +3,9 @@
  * result warns that both may be.
  */
 
-import { sleep } from '../../../core/clock.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { coded } from '../../../core/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'

@@ -3,11 +3,11 @@
  * mirroring. Every step can be repeated, and the reconciler resumes them after a crash.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Phase } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import type { Phase } from '../../../core/phases.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

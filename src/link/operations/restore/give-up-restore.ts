@@ -3,7 +3,7 @@
  * reconciler completes an interrupted cancellation.
  */
 
-import { textsOf } from '../../../core/warnings.ts'
+import { textsOf } from '../../../core/vocabulary/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { keptFenceAcls } from '../../tasks/acls/fence-acls.ts'

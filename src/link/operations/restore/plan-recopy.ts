@@ -4,11 +4,11 @@
  * that if the log start offset has passed the end of the common records.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { Clock } from '../../../core/clock.ts'
-import type { RetentionLimits } from '../../../core/retention-limits.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import type { RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
 import { tailFrom } from '../../mirror/partition/divergent-tail.ts'

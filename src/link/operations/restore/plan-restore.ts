@@ -3,10 +3,10 @@
  * the divergence point of each partition.
  */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
+import type { Phase } from '../../../core/async/phases.ts'
 import { listed } from '../../../core/listed.ts'
-import type { Phase } from '../../../core/phases.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { type BothCopies, queryBounds, type SourceBounds } from '../../mirror/partition/compare-batches.ts'

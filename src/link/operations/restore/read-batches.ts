@@ -1,6 +1,6 @@
 /** Reads a range of a local topic for an export. The topic is deleted afterwards, so an unread part is an error. */
 import { messageOf } from '../../../core/errors.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { BatchesRequest, BatchesView } from '../../api/batches-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { DestinationTopic, ReadableLog } from '../../ports/index.ts'

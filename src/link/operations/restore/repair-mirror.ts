@@ -3,9 +3,9 @@
  * own leader epochs show where they begin. The topic goes straight to PENDING_RESTORE and is never writable in between.
  */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'

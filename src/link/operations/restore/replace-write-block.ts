@@ -2,7 +2,7 @@
  * Deletes the write block that a cutover has left on a topic which becomes a mirror. Otherwise the block would keep
  * producers out after the next failover, and its markers would pass an operator's later DENY off as a cutover's.
  */
-import { checkRemoval } from '../../../core/evidence.ts'
+import { checkRemoval } from '../../../core/vocabulary/evidence.ts'
 import { linkError } from '../../api/errors.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { SourceCluster } from '../../ports/index.ts'

@@ -2,9 +2,9 @@
  * Truncate-and-restore: a former source becomes a mirror of the topic that replaced it. The reconciler completes it.
  */
 
+import type { Phase, Phases } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
-import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import type { Phase, Phases } from '../../../core/phases.ts'
+import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import { linkError } from '../../api/errors.ts'
 import { assertTransition, type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'

@@ -3,8 +3,8 @@
  * requested that. Every step can be repeated.
  */
 
-import { mapAll, mapBounded } from '../../../core/bounded-work.ts'
-import type { Phase } from '../../../core/phases.ts'
+import { mapAll, mapBounded } from '../../../core/async/bounded-work.ts'
+import type { Phase } from '../../../core/async/phases.ts'
 import { awaitReplicasTruncated, exportTail } from '../../mirror/partition/divergent-tail.ts'
 import type { ExportedTail } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

@@ -1,9 +1,9 @@
 /** Names the group offsets that Kafka deletes with a recopied topic, and that the link will not sync again. */
 
-import { mapBounded } from '../../../core/bounded-work.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { Destination, GroupOffset } from '../../ports/index.ts'

@@ -1,6 +1,6 @@
 /** Checks, before they are listed, that this cluster still holds the SYNCED offsets. It commits nothing. */
 
-import { withDeadline } from '../../../core/time-limit.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { inWaves } from '../../tasks/group-waves.ts'

@@ -3,10 +3,10 @@
  * may have lost records to a machine crash or a truncation since the sync, and a group beyond the end would skip new
  * records.
  */
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { retryUntil, within } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { retryUntil, within } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { GroupOffset } from '../../ports/index.ts'

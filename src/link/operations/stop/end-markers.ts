@@ -2,13 +2,14 @@
  * The markers with which a handover ends a partition. A group that has read every record would keep a lag until the
  * next one, so it moves past them.
  */
-import { LAST_OFFSET_READERS } from '../../../core/control-batch-readers.ts'
+
+import { within } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { within } from '../../../core/time-limit.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { LAST_OFFSET_READERS } from '../../../core/vocabulary/control-batch-readers.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { FinalLog, GroupOffset, ReadableLog } from '../../ports/index.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'

@@ -3,10 +3,10 @@
  * fails the failover and does not wait for a periodic round, which may be stuck on a dead source.
  */
 
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, GroupOffsetAge, GroupOffsetView } from '../../api/engine-api.ts'
 import { sourceTimeoutMs, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { SourceError } from '../../ports/index.ts'

@@ -3,8 +3,8 @@
  * does not respond has received since its last response.
  */
 
-import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { sourceTimeoutMs } from '../../config/recovery-configs.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'

@@ -2,9 +2,10 @@
  * Chooses the offsets from which the groups resume after a failover, once for all topics of the request. It never fails
  * the failover, and never waits for a mirror to catch up.
  */
-import type { MirrorActionOptions } from '../../../core/mirror-actions.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
+
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import { REWIND_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import { groupPrefixOf, syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'

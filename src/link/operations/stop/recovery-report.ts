@@ -1,9 +1,9 @@
 /** Reports the recovery point of a failover or its dry run: what each group repeats, and what may be lost. */
 
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { GroupOffsetAge } from '../../api/engine-api.ts'
 import { PROGRESS_KEY, progressTopicHint, REWIND_KEY } from '../../config/recovery-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'

@@ -2,7 +2,7 @@
 
 import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { REWIND_KEY } from '../../config/recovery-configs.ts'
 import { commitAt, isBeforeFirstCommit, isBounded, rewindTarget } from '../../state/earlier-commits.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

@@ -4,11 +4,11 @@
  * none of its producers can retry such a batch, or until the window ends.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { sleep } from '../../../core/clock.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../../state/records/mirror-record.ts'

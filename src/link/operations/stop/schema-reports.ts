@@ -1,8 +1,8 @@
 /** What a promote or failover reports of the link's schemas. */
 
-import { withDeadline } from '../../../core/time-limit.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded, warned } from '../../../core/warnings.ts'
+import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { RowReport } from './mirror-positions.ts'

@@ -3,10 +3,10 @@
  * runs again from the durable record.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { firstLosses } from '../../../core/lost-range.ts'
-import { coded, distinct, textsOf, type Warning } from '../../../core/warnings.ts'
+import { firstLosses } from '../../../core/vocabulary/lost-range.ts'
+import { coded, distinct, textsOf, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { SETS_KEY } from '../../config/consistency-configs.ts'
 import { consistencyOf, cutWarnings } from '../../consistency/cut-report.ts'
 import { commitsOfStop, dropBeyondCut, setGroupsToCut } from '../../consistency/end-at-cut.ts'

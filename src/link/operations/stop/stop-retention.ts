@@ -1,10 +1,10 @@
 /** The retention that a topic has once its mirror stops, and the data that it then deletes. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { RETENTION_KEYS, retentionLimits } from '../../../core/retention-limits.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
-import { coded, type Warning, warned } from '../../../core/warnings.ts'
+import { RETENTION_KEYS, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { coded, type Warning, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'

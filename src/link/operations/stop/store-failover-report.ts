@@ -1,9 +1,9 @@
 /** Stores the result of a failover with each mirror, because its response is lost with the operator's terminal. */
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { coded } from '../../../core/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { FailoverReportRecord } from '../../state/records/failover-report-record.ts'

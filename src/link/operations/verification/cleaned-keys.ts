@@ -3,8 +3,8 @@
  * Such a record is not a difference if the other end has a newer record with its key.
  */
 import { hash } from 'node:crypto'
-import { type BatchHeader, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import type { DecodedRecord } from '../../../protocol/batches/records-of.ts'
+import { type BatchHeader, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { DecodedRecord } from '../../../kafka/protocol/batches/records-of.ts'
 
 export type End = 'source' | 'mirror'
 

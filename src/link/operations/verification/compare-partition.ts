@@ -2,10 +2,10 @@
  * Compares an offset range of a source partition and its mirror. Batches are compared without decoding, and records
  * only where compaction may have changed them.
  */
-import { BatchError } from '../../../protocol/batches/batch-error.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { controlRecordsOf } from '../../../protocol/batches/control-batch.ts'
-import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import { BatchError } from '../../../kafka/protocol/batches/batch-error.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { controlRecordsOf } from '../../../kafka/protocol/batches/control-batch.ts'
+import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import {
   BatchReader,
   batchBytes,

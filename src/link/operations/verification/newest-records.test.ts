@@ -1,9 +1,9 @@
 /** The newest records of keys are looked for up to the end of this moment, and what is missing is looked for twice. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { readBatchHeader } from '../../../protocol/batches/batch-header.ts'
-import { buildBatch } from '../../../protocol/batches/build-batch.ts'
-import { recordsOf } from '../../../protocol/batches/records-of.ts'
+import { readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
+import { recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
 import type { ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import { CleanedKeys } from './cleaned-keys.ts'
 import { newestAgree } from './newest-records.ts'

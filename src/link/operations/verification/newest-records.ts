@@ -2,8 +2,8 @@
  * The last phase of comparing a compacted partition. For each key with a record at only one end, it reads the other end
  * again up to its current end, and checks that the newest records agree.
  */
-import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import { recordsIn } from '../../../protocol/batches/records-of.ts'
+import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import {
   BatchReader,
   markerOf,

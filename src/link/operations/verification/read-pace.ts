@@ -1,5 +1,5 @@
 /** Limits the rate at which one verification reads the source, so that it does not starve mirroring or clients. */
-import { type Clock, sleep } from '../../../core/clock.ts'
+import { type Clock, sleep } from '../../../core/async/clock.ts'
 
 const readBytesMin = 512 * 1024
 const readBytesMax = 16 * 1024 * 1024

@@ -1,10 +1,10 @@
 /** Sends a verification's requests to the source, and retries transient errors until a deadline. */
 
-import { Backoff } from '../../../core/backoff.ts'
-import type { Clock } from '../../../core/clock.ts'
+import { Backoff } from '../../../core/async/backoff.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
+import { type RetryPolicy, retryUntil } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { Random } from '../../../core/random.ts'
-import { type RetryPolicy, retryUntil } from '../../../core/time-limit.ts'
 import { type SourceCluster, SourceError, type SourceFailure } from '../../ports/index.ts'
 
 export interface RetryingSourceOptions {

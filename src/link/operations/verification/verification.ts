@@ -1,8 +1,8 @@
 /** Runs one verification, a few partitions at a time, and keeps the result of each. */
 
-import { abortable } from '../../../core/abort.ts'
-import { mapBounded } from '../../../core/bounded-work.ts'
-import type { ByteBudget } from '../../../core/byte-budget.ts'
+import { abortable } from '../../../core/async/abort.ts'
+import { mapBounded } from '../../../core/async/bounded-work.ts'
+import type { ByteBudget } from '../../../core/async/byte-budget.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { Finding } from '../../api/cutover-api.ts'

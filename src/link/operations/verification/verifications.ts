@@ -1,5 +1,5 @@
 /** Starts, lists and cancels the verifications of this node, and keeps the most recent results. */
-import { ByteBudget } from '../../../core/byte-budget.ts'
+import { ByteBudget } from '../../../core/async/byte-budget.ts'
 import { randomUuid, type Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
 import type { VerificationsApi, VerificationView, VerifyRequest } from '../../api/verification-api.ts'

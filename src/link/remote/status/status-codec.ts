@@ -4,8 +4,8 @@
  */
 
 import { keptCopy } from '../../../core/kept-copy.ts'
-import { array, bool, int32, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, bool, int32, list, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { decodeKeyed, type Undecoded, versioned } from '../../state/records/keyed-record.ts'
 import { encodeStateKey, type StateKey } from '../../state/records/state-key.ts'

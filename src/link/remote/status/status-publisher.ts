@@ -3,12 +3,12 @@
  * level-triggered: each round compares the topic with the wanted records, so it repairs any missed change.
  */
 
-import { Backoff } from '../../../core/backoff.ts'
-import type { Clock, Timer } from '../../../core/clock.ts'
+import { Backoff } from '../../../core/async/backoff.ts'
+import type { Clock, Timer } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { keptCopy } from '../../../core/kept-copy.ts'
 import type { Logger } from '../../../core/logger.ts'
-import type { Random } from '../../../core/random.ts'
 import { ZERO_UUID } from '../../../core/uuid.ts'
 import { NotLinkCoordinator, type StateLog, type StateRecord } from '../../ports/index.ts'
 import { decodeStateKey, encodeStateKey, type StateKey, stateKeyText } from '../../state/records/state-key.ts'

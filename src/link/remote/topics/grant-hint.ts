@@ -1,6 +1,7 @@
 /** Builds the hints for a permission that the source denies. A DENY overrides every grant, so each considers both. */
-import { FIRST_ACL_WARNING } from '../../../core/first-acl-warning.ts'
+
 import { listed } from '../../../core/listed.ts'
+import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts'
 import { aclOperations, aclPermissionTypes, aclResourceTypes, coversName, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, SourceCluster } from '../../ports/index.ts'
 

@@ -2,11 +2,12 @@
  * Records the consistent cut of one consistency set. It has the kind and version of the coordinator's no-op, whose body
  * earlier releases ignore.
  */
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+
 import type { Uuid } from '../../../core/uuid.ts'
-import type { VisibleEnd } from '../../../core/visible-end.ts'
-import { array, int32, int64, string, struct, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
+import type { VisibleEnd } from '../../../core/vocabulary/visible-end.ts'
+import { array, int32, int64, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { TransactionId } from '../../ports/index.ts'
 import { known, long, optionalLong, optionalString } from './stored-fields.ts'
 

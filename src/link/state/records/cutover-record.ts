@@ -1,6 +1,6 @@
 /** The last cutover of a link. It is a tagged field of the link's record, which older versions skip. */
 
-import { array, bool, float64, int32, list, string, struct } from '../../../protocol/schema/field.ts'
+import { array, bool, float64, int32, list, string, struct } from '../../../kafka/protocol/schema/field.ts'
 import {
   type CutoverRecord,
   type CutoverTopic,

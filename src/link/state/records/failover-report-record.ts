@@ -1,5 +1,5 @@
 /** What a failover has reported of one topic, apart from its stop points. It is a field of the mirror's record. */
-import { array, bool, int32, list, string, struct } from '../../../protocol/schema/field.ts'
+import { array, bool, int32, list, string, struct } from '../../../kafka/protocol/schema/field.ts'
 import { optional, optionalLong, optionalString } from './stored-fields.ts'
 
 export interface FailoverReportRecord {

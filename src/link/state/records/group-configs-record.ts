@@ -1,8 +1,8 @@
 /** The values of a group's configs on this cluster that came from the source. A link changes and deletes only those. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, list, string, struct } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, list, string, struct } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 
 export interface GroupConfigsRecord {
   readonly linkId: Uuid

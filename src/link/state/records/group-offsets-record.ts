@@ -4,8 +4,8 @@
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, bool, int32, string, struct } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, bool, int32, string, struct } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import { long, optional, optionalLong } from './stored-fields.ts'
 
 export interface DatedCommit {

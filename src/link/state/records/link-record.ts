@@ -1,8 +1,8 @@
 /** The record of one cluster link in `__lockstep_state`. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { string } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { string } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
 import { SETS_KEY } from '../../config/consistency-configs.ts'
 import { regexFiltersKey } from '../../config/name-filters.ts'

@@ -4,8 +4,8 @@
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { bool, int32, string, struct, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { bool, int32, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import { long, longs, optional, stringMap } from './stored-fields.ts'
 
 export interface MirrorCreationRecord {

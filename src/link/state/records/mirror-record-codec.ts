@@ -1,8 +1,8 @@
 /** Encodes and decodes mirror records for the record codec. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, bool, float64, int32, int64, list, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import { cutEndingFields } from './cut-record.ts'
 import { failoverReportFields } from './failover-report-record.ts'

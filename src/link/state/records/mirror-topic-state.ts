@@ -1,5 +1,5 @@
 /** The state table of a mirror topic. API checks, `allowed_actions`, the write gate and the docs derive from it. */
-import type { MirrorAction } from '../../../core/mirror-actions.ts'
+import type { MirrorAction } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 
 /** `none` = an ordinary topic or no topic at all; it is never stored. */

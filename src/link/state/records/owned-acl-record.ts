@@ -3,8 +3,8 @@
  * the ACL is created, or a crash would leave an ACL that no link ever deletes.
  */
 import type { Uuid } from '../../../core/uuid.ts'
-import { int8, string } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { int8, string } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { AclBinding } from '../../ports/index.ts'
 
 export interface OwnedAclRecord {

@@ -3,10 +3,10 @@
  * whose body earlier releases ignore.
  */
 
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, int32, struct, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
+import { array, int32, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import { long, longs, optionalLong } from './stored-fields.ts'
 
 /** A read of the source's log end offsets. It is a recovery point of the mirrors that hold those offsets. */

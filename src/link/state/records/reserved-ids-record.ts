@@ -3,8 +3,8 @@
  * kind and version of the coordinator's no-op, whose body earlier releases ignore.
  */
 import type { IdRange } from '../../../core/id-ranges.ts'
-import { array, int64, struct } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, int64, struct } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 
 export const reservedIdsVersion = 0
 

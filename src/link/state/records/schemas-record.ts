@@ -1,6 +1,6 @@
 /** What schema sync must remember. It is a tagged field of the link's record, which older versions skip. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
-import { bytes, float64, struct } from '../../../protocol/schema/field.ts'
+import { bytes, float64, struct } from '../../../kafka/protocol/schema/field.ts'
 
 /** Subjects have their names at the source. */
 export interface SchemasRecord {

@@ -1,8 +1,8 @@
 /** The source leader epoch of each mirrored offset, as ranges. A range is durable before its first append. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import { array, int32, list, struct } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { array, int32, list, struct } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 import { long, optional } from './stored-fields.ts'
 
 /** All offsets from `firstOffset` up to the next range carry this leader epoch at the source. */

@@ -1,7 +1,7 @@
 /** The keys of `__lockstep_state`. Their layout never changes, so that every release can read every key. */
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
-import { int16, int32, string, uuid } from '../../../protocol/schema/field.ts'
-import { message } from '../../../protocol/schema/message.ts'
+import { int16, int32, string, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { message } from '../../../kafka/protocol/schema/message.ts'
 
 /** These numbers are stored, so they must never change or be reused. */
 export const recordKinds = {

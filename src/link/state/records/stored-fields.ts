@@ -10,7 +10,7 @@ import {
   type Struct,
   string,
   struct,
-} from '../../../protocol/schema/field.ts'
+} from '../../../kafka/protocol/schema/field.ts'
 
 type Options = Pick<FieldOptions<never>, 'tag' | 'versions'>
 type Stored<T, I = T> = Field<T, I, false>

@@ -1,7 +1,7 @@
 /** The ACLs that this cluster refused to create or delete for one link, each with its retry backoff. */
-import { Backoff } from '../../../core/backoff.ts'
-import type { Clock } from '../../../core/clock.ts'
-import type { Random } from '../../../core/random.ts'
+import { Backoff } from '../../../core/async/backoff.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { AclBinding, AclRefusal } from '../../ports/index.ts'
 

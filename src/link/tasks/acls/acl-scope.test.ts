@@ -1,8 +1,8 @@
 /** Which principals of a link serve only Lockstep, so that their ACLs are neither synced nor compared. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { AclPattern, AclPermission } from '../../../metadata/acl.ts'
-import { AclOperation, AclResource } from '../../../metadata/authorizer.ts'
+import { AclPattern, AclPermission } from '../../../broker/metadata/acl.ts'
+import { AclOperation, AclResource } from '../../../broker/metadata/authorizer.ts'
 import { linkOnlyPrincipals } from './acl-scope.ts'
 
 const allow = (type: keyof typeof AclResource, resourceName: string, operation: keyof typeof AclOperation) => ({

@@ -1,6 +1,6 @@
 /** Which source ACLs belong to what a link moves, for `acl.sync.scope=SELECTION`. */
 
-import { isConnectStatus } from '../../../core/connect-topics.ts'
+import { isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelected, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '../../ports/acl-names.ts'

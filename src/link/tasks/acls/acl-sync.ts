@@ -1,7 +1,7 @@
 /** AclSync: copies the source's ACLs to this cluster, and deletes those that it owns when the source drops them. */
 
 import { isCidr } from '../../../core/cidr.ts'
-import { coveredBy } from '../../../core/evidence.ts'
+import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

@@ -3,8 +3,8 @@
  * would otherwise resume at its old offsets after a failover, and skip records.
  */
 
-import { abortable } from '../../../core/abort.ts'
-import { checkRemoval } from '../../../core/evidence.ts'
+import { abortable } from '../../../core/async/abort.ts'
+import { checkRemoval } from '../../../core/vocabulary/evidence.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { GroupOffset } from '../../ports/group-ports.ts'
 import { hasRemotePrimary } from '../../remote/status/primary-sides.ts'

@@ -1,5 +1,5 @@
 /** Removes the state records of groups that the link no longer syncs, once their offsets are gone from this cluster. */
-import { abortable } from '../../../core/abort.ts'
+import { abortable } from '../../../core/async/abort.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../group-waves.ts'

@@ -3,8 +3,8 @@
  * first record within the rewind limit. That needs proof that it had no commit, or an established group could repeat days of work.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { isRepartitionTopic } from '../../../core/repartition-topics.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { isRepartitionTopic } from '../../../core/vocabulary/repartition-topics.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
 import type { GroupOffset, OffsetSpec, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { placeText } from './plan-group.ts'

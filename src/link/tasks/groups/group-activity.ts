@@ -2,7 +2,7 @@
  * Remembers how the offsets of the source's groups move. The state that a broker reports proves nothing: a consumer
  * that uses assign() commits in an Empty group, and a dead member keeps its group Stable until its session expires.
  */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 
 /** A commit is recent for this long. */

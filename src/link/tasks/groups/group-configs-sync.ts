@@ -3,11 +3,11 @@
  * alone, and overwrites only a value that came from the source: one that both clusters had, or that it wrote.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { abortable } from '../../../core/abort.ts'
-import type { Clock } from '../../../core/clock.ts'
+import { abortable } from '../../../core/async/abort.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
-import type { GroupConfigResult, GroupConfigResults } from '../../../core/group-config-result.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { GroupConfigResult, GroupConfigResults } from '../../../core/vocabulary/group-config-result.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import {
   compareGroupConfigs,

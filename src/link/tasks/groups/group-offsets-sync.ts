@@ -2,8 +2,8 @@
  * ConsumerOffsetSync and ShareGroupOffsetSync: one round reads the groups at the source and commits their offsets here.
  */
 
-import { CANARY_PREFIX } from '../../../core/canary-names.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { SourceGroupOffsets } from '../../ports/index.ts'

@@ -4,7 +4,7 @@
  * once the mirror has the records. It works from the last commits that were read, which survive a restart.
  */
 
-import { abortable } from '../../../core/abort.ts'
+import { abortable } from '../../../core/async/abort.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { StoredCommit } from '../../state/records/group-offsets-record.ts'

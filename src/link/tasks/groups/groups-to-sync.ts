@@ -1,6 +1,6 @@
 /** Reads the source's group offsets for one round of the offset sync, and clamps them to the local logs. */
 
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
 import type { Destination, GroupOffset, MirrorLogState, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'

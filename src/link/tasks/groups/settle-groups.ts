@@ -3,9 +3,9 @@
  * from then on.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { retryUntil } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { retryUntil } from '../../../core/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'

@@ -1,5 +1,5 @@
 /** Finds the consumer and share groups of the source that have offsets in the topics of some mirrors. */
-import type { Clock } from '../../../core/clock.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import type { GroupOffset, SourceCluster, SourceGroupListing } from '../../ports/index.ts'

@@ -3,10 +3,10 @@
  * `__consumer_offsets`, and until then a plain OffsetFetch returns the commit before it. Periodic syncs accept that:
  * with `require_stable`, an open or hanging transaction hides the partition's offset, and the read waits for replication.
  */
-import { type Clock, sleep } from '../../../core/clock.ts'
+import { type Clock, sleep } from '../../../core/async/clock.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
 import type { GroupOffset, GroupPartitions, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { placeText } from './plan-group.ts'
 

@@ -1,8 +1,8 @@
 /** Brings one group at this cluster to the source's commits, and records the outcome for each partition. */
 
-import { abortable } from '../../../core/abort.ts'
-import { type GroupMember, membersText } from '../../../core/group-members.ts'
+import { abortable } from '../../../core/async/abort.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { type GroupMember, membersText } from '../../../core/vocabulary/group-members.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
 import type { GroupCommit } from '../../ports/index.ts'

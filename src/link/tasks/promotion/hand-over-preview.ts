@@ -1,7 +1,7 @@
 /** What a mirror's handover would encounter now, including the configs that the destination would refuse. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import {
   blockerText,
   type Destination,

@@ -1,7 +1,7 @@
 /** Checks whether a mirror has everything that its source has. Promotes and their dry runs use the result. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { coded, type Warning } from '../../../core/warnings.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { hasUncheckedGaps } from '../../mirror/gaps/gap-checkpoint.ts'
 import { minIsrProblem } from '../../mirror/partition/min-isr.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'

@@ -2,8 +2,8 @@
  * Keeps a promote that has to wait from holding forwarded producers until they expire. The promote releases them, and
  * holds them again once it looks ready. Only the Promotion task changes the hold, and never during an attempt.
  */
-import { mapAll } from '../../../core/bounded-work.ts'
-import { sleep } from '../../../core/clock.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { cutoverHolds, forwardsWhileWaiting } from '../../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

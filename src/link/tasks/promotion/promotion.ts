@@ -3,8 +3,8 @@
  * units at once. The reconciler completes the stop.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import { type Phase, Phases } from '../../../core/phases.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { type Phase, Phases } from '../../../core/async/phases.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { HeldNodes } from '../../mirror/other-nodes.ts'

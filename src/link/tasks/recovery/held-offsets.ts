@@ -1,8 +1,8 @@
 /** Finds out whether a mirror would keep everything below some offsets of its source, if it were failed over now. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { OpenTransaction, ReadableLog } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

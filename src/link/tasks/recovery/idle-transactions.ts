@@ -2,11 +2,11 @@
  * Finds the rounds that a mirror lacks only because of transactions that were not being committed. A group's commit
  * becomes visible only once its transaction is being committed, so such a transaction has no output of the round's commits.
  */
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { Clock } from '../../../core/clock.ts'
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
-import { isControl, isTransactional } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
+import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { SourceCluster, SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { HeldOffsets } from './held-offsets.ts'

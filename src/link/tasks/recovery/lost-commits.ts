@@ -2,9 +2,9 @@
  * Finds the commits whose records an unclean election has removed at the source. Later records take their offsets, so a
  * failover that returned a group to such a commit would skip input.
  */
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { withCommitsCapped } from '../../state/earlier-commits.ts'
 import type { KeyedQueues } from '../../state/keyed-queues.ts'

@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isProgressTopic, REWIND_KEY } from '../../config/recovery-configs.ts'

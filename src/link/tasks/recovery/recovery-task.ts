@@ -3,10 +3,10 @@
  * the mirrors until they hold it.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { PartitionEnd } from '../../../core/cluster-metadata.ts'
-import { scanPeriodMs } from '../../../core/scan-period.ts'
-import { withDeadline } from '../../../core/time-limit.ts'
+import { scanPeriodMs } from '../../../core/async/scan-period.ts'
+import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'

@@ -1,6 +1,6 @@
 /** Reads the end offsets of a link's source topics for a recovery point. */
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { EndsQuery, PartitionEnd } from '../../../core/cluster-metadata.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { EndsQuery, PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { missingPartitions } from '../../mirror/partition/missing-partitions.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'

@@ -3,7 +3,7 @@
  * a lagging mirror does. A round lists each under an id that no topic has, and that earlier releases drop.
  */
 import { createHash } from 'node:crypto'
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { type Uuid, uuidFromBytes } from '../../../core/uuid.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { RecoveryRound } from '../../state/records/recovery-record.ts'

@@ -1,6 +1,6 @@
 /** Seals the old source of a reverse: waits for or aborts its open transactions, then records its end offsets. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { listed } from '../../../core/listed.ts'
 import type { NodeLog } from '../../ports/index.ts'
 import { takeoverOf } from '../../state/abilities.ts'

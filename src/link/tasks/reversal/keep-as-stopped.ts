@@ -2,7 +2,7 @@
  * Makes the source of a reverse writable again although its mirror may take over too, and records the divergence point
  * for a later restore.
  */
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { decideToGiveBack } from './return-source.ts'

@@ -4,7 +4,7 @@
  * withdraws.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'

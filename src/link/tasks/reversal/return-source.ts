@@ -4,7 +4,7 @@
  */
 
 import { messageOf } from '../../../core/errors.ts'
-import { textsOf, type Warning } from '../../../core/warnings.ts'
+import { textsOf, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'

@@ -1,7 +1,7 @@
 /** The dependencies and helpers that both sides of a reverse share. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
-import type { Phase } from '../../../core/phases.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Phase } from '../../../core/async/phases.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { NodeLog, SourceCluster } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'

@@ -3,9 +3,9 @@
  * decides the outcome, and the source follows it.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { Phases } from '../../../core/async/phases.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { Phases } from '../../../core/phases.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { TaskName } from '../../api/task-rows.ts'

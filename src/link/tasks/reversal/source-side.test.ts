@@ -5,9 +5,9 @@
 
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { Phases } from '../../../core/async/phases.ts'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../../core/logger.ts'
-import { Phases } from '../../../core/phases.ts'
 import { randomUuid } from '../../../core/uuid.ts'
 import { sampleLink, sampleMirror } from '../../fakes/sample-records.ts'
 import { decodeStatusRecord, mirrorStatusRecord, reversalStatusRecord } from '../../remote/status/status-codec.ts'

@@ -3,7 +3,7 @@
  * again only when the peer shows that it will not take over. So two connected clusters never both accept writes.
  */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { sourceEpochBelow } from '../../mirror/partition/truncation-offset.ts'

@@ -1,7 +1,7 @@
 /** SchemaSync: releases the subjects that are due, then copies the others. It runs on the link coordinator. */
 
+import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { SerialQueue } from '../../../core/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'

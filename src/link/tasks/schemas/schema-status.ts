@@ -1,6 +1,6 @@
 /** The state of each subject of a link, and what blocks a promote, as of one round of schema sync. Pure. */
 import { messageOf } from '../../../core/errors.ts'
-import { subjectStates } from '../../../core/link-states.ts'
+import { subjectStates } from '../../../core/vocabulary/link-states.ts'
 import type { SchemaSyncView, SubjectView } from '../../api/schema-api.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { topicOfSubject } from '../../config/schema-settings.ts'

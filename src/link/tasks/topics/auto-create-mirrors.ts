@@ -1,6 +1,6 @@
 /** AutoCreateMirror: creates mirrors for the source topics that match the link's filters. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import {

@@ -1,9 +1,9 @@
 /** Keeps the result of the last comparison of each mirror's records, for its health. It needs no stored state. */
 
-import { mapAll } from '../../../core/bounded-work.ts'
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { type Condition, condition, healthReasons } from '../../../core/health-reasons.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { type Condition, condition, healthReasons } from '../../../core/vocabulary/health-reasons.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { type ComparedRecords, compareRecords } from '../../comparison/compare-records.ts'

@@ -3,8 +3,8 @@
  * the source's high watermarks. Record timestamps are only the fallback, because producers can set them freely.
  */
 
-import type { Clock } from '../../../core/clock.ts'
-import { scanPeriodMs } from '../../../core/scan-period.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import { scanPeriodMs } from '../../../core/async/scan-period.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'

@@ -1,6 +1,6 @@
 /** TopicConfigsSync: keeps the configs that a link owns equal to the source's, and reverts local changes to them. */
 
-import { RETENTION_KEYS } from '../../../core/retention-limits.ts'
+import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'

@@ -1,9 +1,9 @@
 /** Compares the node's clock with a broker's, for `--check`. A broker stamps transaction markers with its own clock. */
-import { BrokerError } from '../../../client/broker-error.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { isControl } from '../../../protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../protocol/batches/batch-iteration.ts'
-import { ErrorCode } from '../../../protocol/errors.ts'
+import { BrokerError } from '../../../kafka/client/broker-error.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { retrying } from './retrying.ts'
 
 const READ_BYTES = 1024 * 1024

@@ -1,21 +1,21 @@
 /** `lockstep server --check` in client mode: checks permissions, and then tries a scratch mirror. */
 
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { systemClock } from '../../../core/clock.ts'
-import { messageOf } from '../../../core/errors.ts'
-import { CONFIGURATION, type Finding, finding, findingsOf, messagesOf } from '../../../core/findings.ts'
-import { silentLogger } from '../../../core/logger.ts'
-import { systemRandom } from '../../../core/random.ts'
-import { SourceError } from '../../../core/source-error.ts'
-import type { Environment } from '../../../destination/client/members/environment.ts'
+import type { Environment } from '../../../adapters/destination/client/members/environment.ts'
 import {
   clientInboxTopicName,
   clientStateTopicName,
   nodesGroupId,
   stateTransactionalId,
-} from '../../../destination/client/members/names.ts'
-import { missingPermission } from '../../../metadata/missing-permission.ts'
-import { probeName } from '../../../metadata/probe-names.ts'
+} from '../../../adapters/destination/client/members/names.ts'
+import { missingPermission } from '../../../broker/metadata/missing-permission.ts'
+import { probeName } from '../../../broker/metadata/probe-names.ts'
+import { systemClock } from '../../../core/async/clock.ts'
+import { systemRandom } from '../../../core/async/random.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { silentLogger } from '../../../core/logger.ts'
+import { CONFIGURATION, type Finding, finding, findingsOf, messagesOf } from '../../../core/vocabulary/findings.ts'
+import { SourceError } from '../../../core/vocabulary/source-error.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
 import { proposalSignatures } from '../../calls/node-signatures.ts'
 import { openSecretKeyBox } from '../../secret-key-box.ts'
 import type { NodeSettings } from '../../settings.ts'

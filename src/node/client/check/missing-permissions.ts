@@ -1,15 +1,16 @@
 /** Finds the permissions that a node in client mode lacks, with requests that change nothing. */
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { createTopics } from '../../../client/topic-requests.ts'
-import { endTransaction, over } from '../../../client/transaction-requests.ts'
-import { sendToAny } from '../../../destination/client/cache/admin-requests.ts'
-import { changeTopics } from '../../../destination/client/cache/controller-requests.ts'
-import { deniedOperations } from '../../../destination/client/cache/topic-permissions.ts'
-import type { AclOperationName } from '../../../metadata/authorizer.ts'
-import { isRefusal, missingPermission, type NeededPermission } from '../../../metadata/missing-permission.ts'
-import { ErrorCode } from '../../../protocol/errors.ts'
-import { MetadataApi } from '../../../protocol/messages/03-metadata.ts'
-import { HeartbeatApi } from '../../../protocol/messages/12-heartbeat.ts'
+
+import { sendToAny } from '../../../adapters/destination/client/cache/admin-requests.ts'
+import { changeTopics } from '../../../adapters/destination/client/cache/controller-requests.ts'
+import { deniedOperations } from '../../../adapters/destination/client/cache/topic-permissions.ts'
+import type { AclOperationName } from '../../../broker/metadata/authorizer.ts'
+import { isRefusal, missingPermission, type NeededPermission } from '../../../broker/metadata/missing-permission.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { createTopics } from '../../../kafka/client/topic-requests.ts'
+import { endTransaction, over } from '../../../kafka/client/transaction-requests.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { MetadataApi } from '../../../kafka/protocol/messages/03-metadata.ts'
+import { HeartbeatApi } from '../../../kafka/protocol/messages/12-heartbeat.ts'
 import { send } from '../send-request.ts'
 
 /** The topic need not exist. */

@@ -2,14 +2,15 @@
  * Tries what the appender relies on only after a lost response or a takeover, which a scratch mirror does not have. A
  * service that speaks the protocol may differ from Kafka there.
  */
-import { BrokerError, checked } from '../../../client/broker-error.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { initProducerId, type Producer } from '../../../client/transaction-requests.ts'
-import { clockRefusal } from '../../../client/wrong-clock.ts'
-import { WriteRefused } from '../../../destination/client/append/write-failures.ts'
-import { buildBatch } from '../../../protocol/batches/build-batch.ts'
-import { ErrorCode, errorName } from '../../../protocol/errors.ts'
-import { ProduceApi, type ProduceResponse } from '../../../protocol/messages/00-produce.ts'
+
+import { WriteRefused } from '../../../adapters/destination/client/append/write-failures.ts'
+import { BrokerError, checked } from '../../../kafka/client/broker-error.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { initProducerId, type Producer } from '../../../kafka/client/transaction-requests.ts'
+import { clockRefusal } from '../../../kafka/client/wrong-clock.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
+import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
+import { ProduceApi, type ProduceResponse } from '../../../kafka/protocol/messages/00-produce.ts'
 import { send } from '../send-request.ts'
 import { retrying } from './retrying.ts'
 

@@ -1,10 +1,10 @@
 /** Repeats a step of `--check` while a new topic or coordinator is not ready. */
 
-import { BrokerError } from '../../../client/broker-error.ts'
-import type { Clock } from '../../../core/clock.ts'
-import { retryUntil } from '../../../core/time-limit.ts'
-import { isFatal, isRefused } from '../../../destination/client/append/write-failures.ts'
-import { errorOf } from '../../../protocol/errors.ts'
+import { isFatal, isRefused } from '../../../adapters/destination/client/append/write-failures.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import { retryUntil } from '../../../core/async/time-limit.ts'
+import { BrokerError } from '../../../kafka/client/broker-error.ts'
+import { errorOf } from '../../../kafka/protocol/errors.ts'
 
 const TIMEOUT_MS = 15_000
 const RETRY_MS = 100

@@ -1,12 +1,12 @@
 /** The secret key of `--check`, against a state topic on a broker in memory. */
 import { equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import { BenchProcess } from '../../../adapters/destination/client/members/fakes/bench-process.ts'
+import { MembersBench, signaturesOf } from '../../../adapters/destination/client/members/fakes/members-bench.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { silentLogger as logger } from '../../../core/logger.ts'
-import { BenchProcess } from '../../../destination/client/members/fakes/bench-process.ts'
-import { MembersBench, signaturesOf } from '../../../destination/client/members/fakes/members-bench.ts'
+import { CreateTopicsApi } from '../../../kafka/protocol/messages/19-create-topics.ts'
 import { coordinatorStateRecord } from '../../../link/state/records/record-codec.ts'
-import { CreateTopicsApi } from '../../../protocol/messages/19-create-topics.ts'
 import { SecretKeyBox } from '../../secret-key-box.ts'
 import { stateRefusal } from './state-refusal.ts'
 

@@ -1,7 +1,7 @@
 /** Finds out whether a node's secret keys let it use the destination's link state. It writes nothing. */
-import type { Environment } from '../../../destination/client/members/environment.ts'
-import { clientStateTopicName } from '../../../destination/client/members/names.ts'
-import { readState, type Signing } from '../../../destination/client/members/read-state.ts'
+import type { Environment } from '../../../adapters/destination/client/members/environment.ts'
+import { clientStateTopicName } from '../../../adapters/destination/client/members/names.ts'
+import { readState, type Signing } from '../../../adapters/destination/client/members/read-state.ts'
 import { missingKeyIn } from '../../../link/index.ts'
 import type { SecretBox } from '../../../link/ports/index.ts'
 

@@ -1,8 +1,8 @@
 /** The ACLs of the destination for REST, through Kafka's admin requests. */
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { DescribeAclsApi, type DescribeAclsRequest } from '../../../protocol/messages/29-describe-acls.ts'
-import { CreateAclsApi } from '../../../protocol/messages/30-create-acls.ts'
-import { DeleteAclsApi } from '../../../protocol/messages/31-delete-acls.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { DescribeAclsApi, type DescribeAclsRequest } from '../../../kafka/protocol/messages/29-describe-acls.ts'
+import { CreateAclsApi } from '../../../kafka/protocol/messages/30-create-acls.ts'
+import { DeleteAclsApi } from '../../../kafka/protocol/messages/31-delete-acls.ts'
 import type { AclAdmin, AclViewFilter } from '../../../rest/cluster-ports.ts'
 import { entryOf, filterOf, viewOf } from '../../rest/acl-admin.ts'
 import { send } from '../send-request.ts'

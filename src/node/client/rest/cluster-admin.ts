@@ -1,18 +1,24 @@
 /** The topics, configs and brokers of the destination for REST, through Kafka's admin requests. */
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import type { Connection } from '../../../client/shared-requests.ts'
-import { alterTopicConfigs, createPartitions, createTopics, deleteTopics } from '../../../client/topic-requests.ts'
-import { sleep } from '../../../core/clock.ts'
+
+import { sendToController } from '../../../adapters/destination/client/cache/admin-requests.ts'
+import { changeTopicsWithinQuota } from '../../../adapters/destination/client/cache/controller-requests.ts'
+import type { ApiError } from '../../../broker/metadata/api-error.ts'
+import { ConfigResourceType } from '../../../broker/metadata/metadata-image.ts'
+import type { ClientWrite, WriteGate } from '../../../broker/replica/write-gate.ts'
+import { sleep } from '../../../core/async/clock.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
-import { sendToController } from '../../../destination/client/cache/admin-requests.ts'
-import { changeTopicsWithinQuota } from '../../../destination/client/cache/controller-requests.ts'
-import type { ApiError } from '../../../metadata/api-error.ts'
-import { ConfigResourceType } from '../../../metadata/metadata-image.ts'
-import { ErrorCode } from '../../../protocol/errors.ts'
-import { MetadataApi, type MetadataResponse } from '../../../protocol/messages/03-metadata.ts'
-import type { CreateTopicsResponse } from '../../../protocol/messages/19-create-topics.ts'
-import { DescribeConfigsApi } from '../../../protocol/messages/32-describe-configs.ts'
-import type { ClientWrite, WriteGate } from '../../../replica/write-gate.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import type { Connection } from '../../../kafka/client/shared-requests.ts'
+import {
+  alterTopicConfigs,
+  createPartitions,
+  createTopics,
+  deleteTopics,
+} from '../../../kafka/client/topic-requests.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { MetadataApi, type MetadataResponse } from '../../../kafka/protocol/messages/03-metadata.ts'
+import type { CreateTopicsResponse } from '../../../kafka/protocol/messages/19-create-topics.ts'
+import { DescribeConfigsApi } from '../../../kafka/protocol/messages/32-describe-configs.ts'
 import type {
   BrokerView,
   ClusterAdmin,

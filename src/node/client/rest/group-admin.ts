@@ -1,6 +1,7 @@
 /** The groups of the destination for REST, read through the node's Kafka client. */
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { SourceError } from '../../../core/source-error.ts'
+
+import { SourceError } from '../../../core/vocabulary/source-error.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
 import type { GroupAdmin } from '../../../rest/cluster-ports.ts'
 import { BrokerGroupAdmin, OFFSETS_TOPIC } from '../../rest/broker-group-admin.ts'
 

@@ -1,8 +1,9 @@
 /** Turns the failures of requests to the destination into REST errors. */
-import { BrokerError } from '../../../client/broker-error.ts'
+
+import { isRefusal } from '../../../broker/metadata/missing-permission.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { isRefusal } from '../../../metadata/missing-permission.ts'
-import { ErrorCode, errorName } from '../../../protocol/errors.ts'
+import { BrokerError } from '../../../kafka/client/broker-error.ts'
+import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
 import { kafkaRefusal } from '../../rest/kafka-refusal.ts'
 
 /** An unreachable destination becomes a retriable error. */

@@ -1,5 +1,5 @@
 /** Reads the mirrors, their replicas and their sources for the swarm's oracle. */
-import { mapBounded } from '../../../../src/core/bounded-work.ts'
+import { mapBounded } from '../../../../src/core/async/bounded-work.ts'
 import { eventually } from '../../eventually.ts'
 import { MirrorLink } from '../../scenarios/mirror-link.ts'
 import type { TopicSide } from '../../scenarios/topic-side.ts'

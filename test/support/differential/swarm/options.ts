@@ -1,5 +1,5 @@
 /** The values that the swarm draws for each property. `undrawn.ts` lists all other properties. */
-import type { Random } from '../../../../src/core/random.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 import { pick } from '../../scenarios/chance.ts'
 
 export type Mode = 'joined' | 'client' | 'standalone'

@@ -1,6 +1,7 @@
 /** Draws a wave of the swarm from a seed: its site, links and faults, and the history of each topic. */
+
+import type { Random } from '../../../../src/core/async/random.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../../src/core/random.ts'
 import { integerBelow, pick } from '../../scenarios/chance.ts'
 import type { Step, Write } from '../history.ts'
 import {

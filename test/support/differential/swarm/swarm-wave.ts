@@ -1,7 +1,7 @@
 /** Plays the histories of a wave side by side on one site, as their operator. */
 import { deepStrictEqual, ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
-import { mapBounded } from '../../../../src/core/bounded-work.ts'
+import { mapBounded } from '../../../../src/core/async/bounded-work.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
 import { eventually } from '../../eventually.ts'
 import type { LockstepNode } from '../../lockstep-process.ts'

@@ -1,4 +1,4 @@
-// list-apis: Kafka's APIs with versions and header versions; the oracle of src/protocol/api-registry.ts.
+// list-apis: Kafka's APIs with versions and header versions; the oracle of src/kafka/protocol/api-registry.ts.
 package lockstep;
 
 import com.fasterxml.jackson.databind.JsonNode;

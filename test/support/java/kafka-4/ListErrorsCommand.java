@@ -1,4 +1,4 @@
-// list-errors: Kafka's table of error codes; the oracle of src/protocol/errors.ts.
+// list-errors: Kafka's table of error codes; the oracle of src/kafka/protocol/errors.ts.
 package lockstep;
 
 import com.fasterxml.jackson.databind.JsonNode;

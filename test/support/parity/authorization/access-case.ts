@@ -1,7 +1,7 @@
 // One request that every user of the scene asks; made by the case files, compared by the authorization suite.
-import { errorName } from '../../../../src/protocol/errors.ts'
-import { defaultVersion } from '../../../../src/protocol/fakes/default-version.ts'
-import type { Api } from '../../../../src/protocol/schema/message.ts'
+import { errorName } from '../../../../src/kafka/protocol/errors.ts'
+import { defaultVersion } from '../../../../src/kafka/protocol/fakes/default-version.ts'
+import type { Api } from '../../../../src/kafka/protocol/schema/message.ts'
 import { comparable } from '../parity-case.ts'
 import type { AccessPeer } from './authenticated-peer.ts'
 import { USERS, type User } from './fixture.ts'

@@ -1,17 +1,17 @@
 // CreateAcls, DescribeAcls and DeleteAcls: who may, what is refused and what filters match; asked by users of the scene
 // in this order.
 
-import { AclPattern, AclPatternFilter, AclPermission, ANY } from '../../../../src/metadata/acl.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../../src/metadata/authorizer.ts'
-import { errorName } from '../../../../src/protocol/errors.ts'
-import { DescribeAclsApi, type DescribeAclsResponse } from '../../../../src/protocol/messages/29-describe-acls.ts'
-import { CreateAclsApi, type CreateAclsRequest } from '../../../../src/protocol/messages/30-create-acls.ts'
+import { AclPattern, AclPatternFilter, AclPermission, ANY } from '../../../../src/broker/metadata/acl.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../../../src/broker/metadata/authorizer.ts'
+import { errorName } from '../../../../src/kafka/protocol/errors.ts'
+import { DescribeAclsApi, type DescribeAclsResponse } from '../../../../src/kafka/protocol/messages/29-describe-acls.ts'
+import { CreateAclsApi, type CreateAclsRequest } from '../../../../src/kafka/protocol/messages/30-create-acls.ts'
 import {
   DeleteAclsApi,
   type DeleteAclsRequest,
   type DeleteAclsResponse,
-} from '../../../../src/protocol/messages/31-delete-acls.ts'
-import type { Input } from '../../../../src/protocol/schema/message.ts'
+} from '../../../../src/kafka/protocol/messages/31-delete-acls.ts'
+import type { Input } from '../../../../src/kafka/protocol/schema/message.ts'
 import { type AccessCase, accessCase } from './access-case.ts'
 import type { User } from './fixture.ts'
 

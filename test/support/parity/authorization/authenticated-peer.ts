@@ -2,8 +2,8 @@
 // through them.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { SaslHandshakeApi } from '../../../../src/protocol/messages/17-sasl-handshake.ts'
-import { SaslAuthenticateApi } from '../../../../src/protocol/messages/36-sasl-authenticate.ts'
+import { SaslHandshakeApi } from '../../../../src/kafka/protocol/messages/17-sasl-handshake.ts'
+import { SaslAuthenticateApi } from '../../../../src/kafka/protocol/messages/36-sasl-authenticate.ts'
 import { requestFrame, responseOf } from '../../raw-request.ts'
 import type { Peer, RawRequest } from '../raw-exchange.ts'
 

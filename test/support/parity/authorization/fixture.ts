@@ -2,20 +2,20 @@
 // the first case.
 
 import { strictEqual } from 'node:assert/strict'
-import { AclPattern, AclPermission, ALL_OPERATIONS, ANY } from '../../../../src/metadata/acl.ts'
+import { AclPattern, AclPermission, ALL_OPERATIONS, ANY } from '../../../../src/broker/metadata/acl.ts'
 import {
   AclOperation,
   type AclOperationName,
   AclResource,
   type AclResourceName,
   CLUSTER_NAME,
-} from '../../../../src/metadata/authorizer.ts'
-import { MetadataApi } from '../../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi } from '../../../../src/protocol/messages/19-create-topics.ts'
-import { InitProducerIdApi } from '../../../../src/protocol/messages/22-init-producer-id.ts'
-import { DescribeAclsApi } from '../../../../src/protocol/messages/29-describe-acls.ts'
-import { CreateAclsApi, type CreateAclsRequest } from '../../../../src/protocol/messages/30-create-acls.ts'
-import type { Input } from '../../../../src/protocol/schema/message.ts'
+} from '../../../../src/broker/metadata/authorizer.ts'
+import { MetadataApi } from '../../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi } from '../../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { InitProducerIdApi } from '../../../../src/kafka/protocol/messages/22-init-producer-id.ts'
+import { DescribeAclsApi } from '../../../../src/kafka/protocol/messages/29-describe-acls.ts'
+import { CreateAclsApi, type CreateAclsRequest } from '../../../../src/kafka/protocol/messages/30-create-acls.ts'
+import type { Input } from '../../../../src/kafka/protocol/schema/message.ts'
 import { eventually } from '../../eventually.ts'
 import type { AccessPeer } from './authenticated-peer.ts'
 

@@ -2,23 +2,27 @@
 // of the scene.
 
 import { ZERO_UUID } from '../../../../src/core/uuid.ts'
-import { buildBatch } from '../../../../src/protocol/batches/build-batch.ts'
-import { errorName } from '../../../../src/protocol/errors.ts'
-import { ProduceApi, type ProduceRequest, type ProduceResponse } from '../../../../src/protocol/messages/00-produce.ts'
-import { FetchApi, type FetchResponse } from '../../../../src/protocol/messages/01-fetch.ts'
-import { ListOffsetsApi } from '../../../../src/protocol/messages/02-list-offsets.ts'
-import { MetadataApi, type MetadataResponse } from '../../../../src/protocol/messages/03-metadata.ts'
-import { CreateTopicsApi, type CreateTopicsResponse } from '../../../../src/protocol/messages/19-create-topics.ts'
-import { DeleteTopicsApi, type DeleteTopicsResponse } from '../../../../src/protocol/messages/20-delete-topics.ts'
-import { DeleteRecordsApi } from '../../../../src/protocol/messages/21-delete-records.ts'
-import { OffsetForLeaderEpochApi } from '../../../../src/protocol/messages/23-offset-for-leader-epoch.ts'
-import { CreatePartitionsApi } from '../../../../src/protocol/messages/37-create-partitions.ts'
-import { DescribeProducersApi } from '../../../../src/protocol/messages/61-describe-producers.ts'
+import { buildBatch } from '../../../../src/kafka/protocol/batches/build-batch.ts'
+import { errorName } from '../../../../src/kafka/protocol/errors.ts'
+import {
+  ProduceApi,
+  type ProduceRequest,
+  type ProduceResponse,
+} from '../../../../src/kafka/protocol/messages/00-produce.ts'
+import { FetchApi, type FetchResponse } from '../../../../src/kafka/protocol/messages/01-fetch.ts'
+import { ListOffsetsApi } from '../../../../src/kafka/protocol/messages/02-list-offsets.ts'
+import { MetadataApi, type MetadataResponse } from '../../../../src/kafka/protocol/messages/03-metadata.ts'
+import { CreateTopicsApi, type CreateTopicsResponse } from '../../../../src/kafka/protocol/messages/19-create-topics.ts'
+import { DeleteTopicsApi, type DeleteTopicsResponse } from '../../../../src/kafka/protocol/messages/20-delete-topics.ts'
+import { DeleteRecordsApi } from '../../../../src/kafka/protocol/messages/21-delete-records.ts'
+import { OffsetForLeaderEpochApi } from '../../../../src/kafka/protocol/messages/23-offset-for-leader-epoch.ts'
+import { CreatePartitionsApi } from '../../../../src/kafka/protocol/messages/37-create-partitions.ts'
+import { DescribeProducersApi } from '../../../../src/kafka/protocol/messages/61-describe-producers.ts'
 import {
   DescribeTopicPartitionsApi,
   type DescribeTopicPartitionsResponse,
-} from '../../../../src/protocol/messages/75-describe-topic-partitions.ts'
-import type { Input } from '../../../../src/protocol/schema/message.ts'
+} from '../../../../src/kafka/protocol/messages/75-describe-topic-partitions.ts'
+import type { Input } from '../../../../src/kafka/protocol/schema/message.ts'
 import { topicIdOf, UNKNOWN_ID } from '../parity-case.ts'
 import { type AccessCase, accessCase, errorsOf, nameOf } from './access-case.ts'
 import type { AccessPeer } from './authenticated-peer.ts'

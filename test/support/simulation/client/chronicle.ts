@@ -1,9 +1,9 @@
 /** The time, the randomness and the plan of one history, and the record of what has happened in it. */
 import { AssertionError } from 'node:assert'
-import { type Clock, sleep } from '../../../../src/core/clock.ts'
+import { type Clock, sleep } from '../../../../src/core/async/clock.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../../src/core/random.ts'
 import type { Plan } from './plan.ts'
 import { VirtualTime } from './virtual-time.ts'
 

@@ -1,9 +1,10 @@
 /** The ACLs of both clusters, and the destination's policy for topic configs. */
-import type { TestNode } from '../../../../src/broker/fakes/test-node.ts'
+
+import { type AclEntry, AclPattern, AclPermission } from '../../../../src/broker/metadata/acl.ts'
+import { AclOperation, AclResource } from '../../../../src/broker/metadata/authorizer.ts'
+import type { TestNode } from '../../../../src/broker/server/fakes/test-node.ts'
 import { ZERO_UUID } from '../../../../src/core/uuid.ts'
-import { type AclEntry, AclPattern, AclPermission } from '../../../../src/metadata/acl.ts'
-import { AclOperation, AclResource } from '../../../../src/metadata/authorizer.ts'
-import { ErrorCode } from '../../../../src/protocol/errors.ts'
+import { ErrorCode } from '../../../../src/kafka/protocol/errors.ts'
 import { GROUP } from './plan.ts'
 import { DAY_MS } from './source.ts'
 

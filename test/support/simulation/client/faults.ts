@@ -1,6 +1,6 @@
 /** The faults of a history. Each ends by itself, or when the history heals. */
 import { uuidToBytes } from '../../../../src/core/uuid.ts'
-import { apiOf } from '../../../../src/protocol/api-registry.ts'
+import { apiOf } from '../../../../src/kafka/protocol/api-registry.ts'
 import { ALTER_CLUSTER, aclOf, installPolicy, NODE_PERMISSIONS } from './destination-rules.ts'
 import type { Mirror } from './mirror.ts'
 import type { Feature } from './plan.ts'

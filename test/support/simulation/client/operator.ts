@@ -1,5 +1,5 @@
 /** The operator, who sends requests to the link coordinator and does not wait for the responses. */
-import type { MirrorActionOptions } from '../../../../src/core/mirror-actions.ts'
+import type { MirrorActionOptions } from '../../../../src/core/vocabulary/mirror-actions.ts'
 import type { Engine } from '../../../../src/link/engine.ts'
 import type { Mirror } from './mirror.ts'
 import { type Feature, LINK } from './plan.ts'

@@ -2,9 +2,9 @@
  * One history of client mode, from its seed alone. Nodes with the product's wiring mirror between two brokers in
  * memory, through faults and operator actions. Then the faults end, all mirrors settle, and all of them are stopped.
  */
-import type { Clock } from '../../../../src/core/clock.ts'
+import type { Clock } from '../../../../src/core/async/clock.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
-import { FindCoordinatorApi } from '../../../../src/protocol/messages/10-find-coordinator.ts'
+import { FindCoordinatorApi } from '../../../../src/kafka/protocol/messages/10-find-coordinator.ts'
 import type { Simulator } from '../simulator.ts'
 import { type Outcome, runHistory } from './chronicle.ts'
 import {

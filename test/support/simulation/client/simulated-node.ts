@@ -1,5 +1,7 @@
 /** One node of client mode with the product's wiring, and the supervisor that starts it again whenever it has ended. */
-import { sleep } from '../../../../src/core/clock.ts'
+
+import { kafkaSource } from '../../../../src/adapters/source/source-cluster.ts'
+import { sleep } from '../../../../src/core/async/clock.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
 import { type Logger, silentLogger } from '../../../../src/core/logger.ts'
 import { Engine } from '../../../../src/link/engine.ts'
@@ -10,7 +12,6 @@ import { SecretKeyBox } from '../../../../src/node/secret-key-box.ts'
 import { parseSettings } from '../../../../src/node/settings.ts'
 import { Startup } from '../../../../src/node/startup.ts'
 import { FORWARDED_HEADER } from '../../../../src/rest/ports.ts'
-import { kafkaSource } from '../../../../src/source/source-cluster.ts'
 import type { Chronicle } from './chronicle.ts'
 import type { SimulatedBroker } from './simulated-broker.ts'
 import { ProcessClock } from './virtual-time.ts'

@@ -1,8 +1,9 @@
 /** The source cluster and its applications. It writes straight to the logs, and remembers what consumers must see. */
-import { type BatchInput, buildBatch } from '../../../../src/protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../../src/protocol/batches/control-batch.ts'
-import { OffsetCommitApi } from '../../../../src/protocol/messages/08-offset-commit.ts'
-import type { Partition } from '../../../../src/replica/partition.ts'
+
+import type { Partition } from '../../../../src/broker/replica/partition.ts'
+import { type BatchInput, buildBatch } from '../../../../src/kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../../src/kafka/protocol/batches/control-batch.ts'
+import { OffsetCommitApi } from '../../../../src/kafka/protocol/messages/08-offset-commit.ts'
 import type { Chronicle } from './chronicle.ts'
 import { GROUP } from './plan.ts'
 import type { SimulatedBroker } from './simulated-broker.ts'

@@ -2,8 +2,8 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTurn } from 'node:timers'
-import type { Clock, Timer } from '../../../../src/core/clock.ts'
-import type { Random } from '../../../../src/core/random.ts'
+import type { Clock, Timer } from '../../../../src/core/async/clock.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 
 const START_MS = 1_700_000_000_000
 /** Node runs all promise chains between two immediates, so a timer does not need a whole poll of the event loop. */

@@ -5,7 +5,7 @@
  *   `changelog`. Any worker can take any task for one transaction.
  * * `peeker` copies `in` to `peeked` in transactions, but reads uncommitted records.
  */
-import type { Random } from '../../../../src/core/random.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 import {
   type Commit,
   OFFSETS_PARTITIONS,

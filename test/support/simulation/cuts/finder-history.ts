@@ -1,6 +1,6 @@
 /** Gives the pure CutFinder several searches over one history of the applications, and judges every cut. */
 import { ok } from 'node:assert/strict'
-import type { Random } from '../../../../src/core/random.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 import { type Cut, CutFinder, type CutResult } from '../../../../src/link/consistency/cut-finder.ts'
 import { OFFSETS_TOPIC } from '../../../../src/link/fakes/source-writer.ts'
 import { Application, type Batch, type Log } from './application.ts'

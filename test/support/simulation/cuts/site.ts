@@ -1,13 +1,13 @@
 /** The applications on a fake source, and one or two engines that mirror them. It watches what the mirrors show. */
 import { ok } from 'node:assert/strict'
-import type { Random } from '../../../../src/core/random.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
+import { isControl, readBatchHeader } from '../../../../src/kafka/protocol/batches/batch-header.ts'
+import { decodeControlRecord } from '../../../../src/kafka/protocol/batches/control-batch.ts'
 import type { Engine } from '../../../../src/link/engine.ts'
 import { EngineFixture } from '../../../../src/link/fakes/engine-fixture.ts'
 import type { FakePartition } from '../../../../src/link/fakes/fake-mirror-log.ts'
 import { OFFSETS_TOPIC, SourceWriter } from '../../../../src/link/fakes/source-writer.ts'
 import { TwoNodes } from '../../../../src/link/fakes/two-nodes.ts'
-import { isControl, readBatchHeader } from '../../../../src/protocol/batches/batch-header.ts'
-import { decodeControlRecord } from '../../../../src/protocol/batches/control-batch.ts'
 import { Application, type Batch, type Log, TOPICS } from './application.ts'
 import type { FailedOverLog } from './judge.ts'
 

@@ -3,7 +3,7 @@
  * never change the primary, and the standby must follow it.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
-import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
+import type { MirrorAction } from '../../../../src/core/vocabulary/mirror-actions.ts'
 import { createAcls, deleteAcls, hasAcl } from '../../../../src/link/fakes/acl-notation.ts'
 import { batchAt } from '../../../../src/link/fakes/engine-fixture.ts'
 import { PRIMARY_HALF, STANDBY_HALF } from '../../../../src/link/fakes/planned-halves.ts'

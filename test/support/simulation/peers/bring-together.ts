@@ -2,7 +2,7 @@
 // a mirror that is the same. Throws where that does not lead there.
 
 import { deepEqual } from 'node:assert/strict'
-import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
+import type { MirrorAction } from '../../../../src/core/vocabulary/mirror-actions.ts'
 import { mirrorRequest } from '../../../../src/link/fakes/engine-fixture.ts'
 import { relink, send } from './peer-actions.ts'
 import { isRepair, keyOf } from './peer-clients.ts'

@@ -1,7 +1,7 @@
 // Watches that there are never two writable copies while the sides can talk, unless an operator split them: by a
 // failover or a promote outside of a reverse, or by one while the other side could not be asked. And that every fork is
 // recorded.
-import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
+import type { MirrorAction } from '../../../../src/core/vocabulary/mirror-actions.ts'
 import type { PeersFixture } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'
 

@@ -1,6 +1,6 @@
 // Consumer groups that move between the two sides, and the check that none ever goes over a record that it has not
 // seen.
-import { isControl } from '../../../../src/protocol/batches/batch-header.ts'
+import { isControl } from '../../../../src/kafka/protocol/batches/batch-header.ts'
 import { isRepair, keyOf, type PeerClients } from './peer-clients.ts'
 import { type PeersFixture, placeOf } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'

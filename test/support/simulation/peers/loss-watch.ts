@@ -1,9 +1,9 @@
 // Watches that nothing is lost without a word: what a restore cuts off is exported, or counted to the record before it
 // goes.
 
+import { isControl } from '../../../../src/kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { decodeStateRecord } from '../../../../src/link/state/records/record-codec.ts'
-import { isControl } from '../../../../src/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../../src/protocol/batches/batch-iteration.ts'
 import { keyOf, type PeerClients } from './peer-clients.ts'
 import { type PeersFixture, placeOf } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'

@@ -1,8 +1,8 @@
 // What happens between the two sides at random: operators change roles, clients write and read, links go and come back,
 // processes die, disks and the network misbehave.
 
-import type { MirrorAction } from '../../../../src/core/mirror-actions.ts'
-import { textsOf } from '../../../../src/core/warnings.ts'
+import type { MirrorAction } from '../../../../src/core/vocabulary/mirror-actions.ts'
+import { textsOf } from '../../../../src/core/vocabulary/warnings.ts'
 import { soundDisk } from '../simulated-process.ts'
 import type { PeersRun } from './peers-run.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'

@@ -1,11 +1,11 @@
 // What clients of the two clusters do: they produce, also in transactions over several topics, and logs get partitions,
 // are deleted from the start and compacted.
 
+import { isControl, isTransactional } from '../../../../src/kafka/protocol/batches/batch-header.ts'
+import { buildEndMarker } from '../../../../src/kafka/protocol/batches/control-batch.ts'
+import { REPAIR_HEADER } from '../../../../src/kafka/protocol/batches/filler-record.ts'
 import { batchAt } from '../../../../src/link/fakes/engine-fixture.ts'
 import type { FakePartition } from '../../../../src/link/fakes/fake-mirror-log.ts'
-import { isControl, isTransactional } from '../../../../src/protocol/batches/batch-header.ts'
-import { buildEndMarker } from '../../../../src/protocol/batches/control-batch.ts'
-import { REPAIR_HEADER } from '../../../../src/protocol/batches/filler-record.ts'
 import { dataRecordsOf, type StoredBatch } from '../consumer-view.ts'
 import { type PeersFixture, placeOf } from './peers-fixture.ts'
 import type { SimulatedPeer } from './simulated-peer.ts'

@@ -1,9 +1,9 @@
 // Two linked clusters in memory under faults: processes that die at any effect, disks that fail or answer late, a
 // network between the sides that is cut in either direction. All from one seed.
 
+import type { Random } from '../../../../src/core/async/random.ts'
 import { ManualClock } from '../../../../src/core/fakes/manual-clock.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../../src/core/random.ts'
 import { mirrorRequest } from '../../../../src/link/fakes/engine-fixture.ts'
 import { SimulatedPeer } from './simulated-peer.ts'
 

@@ -1,7 +1,8 @@
 // One of the two sides of the simulation: a cluster, its process that may be dead, and the network towards the other
 // one.
+
+import type { Random } from '../../../../src/core/async/random.ts'
 import type { ManualClock } from '../../../../src/core/fakes/manual-clock.ts'
-import type { Random } from '../../../../src/core/random.ts'
 import type { FakePartition } from '../../../../src/link/fakes/fake-mirror-log.ts'
 import { PeerCluster } from '../../../../src/link/fakes/peer-clusters.ts'
 import { type LocalFaults, SimulatedProcess, soundDisk } from '../simulated-process.ts'

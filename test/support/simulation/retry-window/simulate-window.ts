@@ -2,9 +2,10 @@
  * One history of retry windows, from its seed alone. It uses the nodes and the faults of the engine's simulator in a
  * cluster with Kafka brokers, and spends its steps after the stop, which a history of that simulator rarely does.
  */
+
+import { buildBatch } from '../../../../src/kafka/protocol/batches/build-batch.ts'
+import { forwardedProducerId } from '../../../../src/kafka/protocol/batches/forwarded-producer-id.ts'
 import { linkRequest, mirrorRequest } from '../../../../src/link/fakes/engine-fixture.ts'
-import { buildBatch } from '../../../../src/protocol/batches/build-batch.ts'
-import { forwardedProducerId } from '../../../../src/protocol/batches/forwarded-producer-id.ts'
 import { chosen, localActions, restartEnded } from '../actions.ts'
 import { SimulationFixture } from '../fixture.ts'
 import { Promises } from '../promises.ts'

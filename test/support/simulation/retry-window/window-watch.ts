@@ -3,9 +3,9 @@
  * a forwarded batch, and judges each reassignment to the Kafka brokers when it happens.
  */
 import type { Uuid } from '../../../../src/core/uuid.ts'
+import { buildBatch } from '../../../../src/kafka/protocol/batches/build-batch.ts'
+import { isForwardedProducerId, localProducerId } from '../../../../src/kafka/protocol/batches/forwarded-producer-id.ts'
 import type { FakePartition } from '../../../../src/link/fakes/fake-mirror-log.ts'
-import { buildBatch } from '../../../../src/protocol/batches/build-batch.ts'
-import { isForwardedProducerId, localProducerId } from '../../../../src/protocol/batches/forwarded-producer-id.ts'
 import type { SimulationFixture } from '../fixture.ts'
 
 interface Producer {

@@ -1,8 +1,8 @@
 /** Judges every drop and every deletion by retention when it happens, by looking at the logs before each disk operation. */
-import type { MemoryOperation } from '../../../../src/log/fakes/memory-file-system.ts'
-import type { PartitionLog } from '../../../../src/log/partition-log.ts'
-import { FollowedPartition } from '../../../../src/replica/following/followed-partition.ts'
-import type { Replica } from '../../../../src/replica/replica.ts'
+import type { MemoryOperation } from '../../../../src/broker/log/fakes/memory-file-system.ts'
+import type { PartitionLog } from '../../../../src/broker/log/partition-log.ts'
+import { FollowedPartition } from '../../../../src/broker/replica/following/followed-partition.ts'
+import type { Replica } from '../../../../src/broker/replica/replica.ts'
 import type { Mirror } from './mirror.ts'
 import { FETCH_BYTES_MAX, NODES, type Site } from './site.ts'
 

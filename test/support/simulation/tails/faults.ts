@@ -1,8 +1,9 @@
 /** Starts and kills the nodes and brokers of a history, and slows them down. Each fault ends by itself. */
+
+import { systemError } from '../../../../src/broker/log/fakes/memory-file-system.ts'
+import type { Delays } from '../../../../src/broker/replica/fakes/replica-cluster.ts'
+import { LogRetention } from '../../../../src/broker/replica/log-retention.ts'
 import { silentLogger } from '../../../../src/core/logger.ts'
-import { systemError } from '../../../../src/log/fakes/memory-file-system.ts'
-import type { Delays } from '../../../../src/replica/fakes/replica-cluster.ts'
-import { LogRetention } from '../../../../src/replica/log-retention.ts'
 import type { DiskWatch } from './disk-watch.ts'
 import type { Mirror } from './mirror.ts'
 import { type Feature, NODES, type Site } from './site.ts'

@@ -1,13 +1,14 @@
 /** One mirror partition. It does the link engine's part at the node that leads, and remembers what it has appended. */
-import { ByteBudget } from '../../../../src/core/byte-budget.ts'
+
+import { MirrorReclaim } from '../../../../src/adapters/destination/joined/mirror-reclaim.ts'
+import { LocalMirrorLog } from '../../../../src/adapters/destination/mirror-log.ts'
+import type { Partition } from '../../../../src/broker/replica/partition.ts'
+import { PartitionUnavailable } from '../../../../src/broker/replica/partition-unavailable.ts'
+import type { Replica } from '../../../../src/broker/replica/replica.ts'
+import { ByteBudget } from '../../../../src/core/async/byte-budget.ts'
 import { messageOf } from '../../../../src/core/errors.ts'
-import { evidenceToTruncate } from '../../../../src/core/lost-range.ts'
-import { MirrorReclaim } from '../../../../src/destination/joined/mirror-reclaim.ts'
-import { LocalMirrorLog } from '../../../../src/destination/mirror-log.ts'
+import { evidenceToTruncate } from '../../../../src/core/vocabulary/lost-range.ts'
 import { MirrorLogConflict } from '../../../../src/link/ports/index.ts'
-import type { Partition } from '../../../../src/replica/partition.ts'
-import { PartitionUnavailable } from '../../../../src/replica/partition-unavailable.ts'
-import type { Replica } from '../../../../src/replica/replica.ts'
 import { NODES, type Site } from './site.ts'
 import { BATCH_BYTES_MAX, type Batch, historyOf, outcomesOf, SourcePartition } from './source-partition.ts'
 

@@ -1,12 +1,12 @@
 /** The cluster of one history, what its seed has chosen, and the record of what has happened in it. */
 import { AssertionError } from 'node:assert'
-import { type Clock, sleep } from '../../../../src/core/clock.ts'
+import { ReplicaCluster } from '../../../../src/broker/replica/fakes/replica-cluster.ts'
+import { FollowedPartition } from '../../../../src/broker/replica/following/followed-partition.ts'
+import { Partition } from '../../../../src/broker/replica/partition.ts'
+import { type Clock, sleep } from '../../../../src/core/async/clock.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
-import type { Random } from '../../../../src/core/random.ts'
-import type { RetentionLimits } from '../../../../src/core/retention-limits.ts'
-import { ReplicaCluster } from '../../../../src/replica/fakes/replica-cluster.ts'
-import { FollowedPartition } from '../../../../src/replica/following/followed-partition.ts'
-import { Partition } from '../../../../src/replica/partition.ts'
+import type { RetentionLimits } from '../../../../src/core/vocabulary/retention-limits.ts'
 
 /** The share of the histories that have each feature. */
 const shares = {

@@ -1,7 +1,7 @@
 /** The model of a source partition: its batches, and those that unclean elections have replaced. It shares no code with the log. */
-import type { Random } from '../../../../src/core/random.ts'
-import { buildBatch } from '../../../../src/protocol/batches/build-batch.ts'
-import { buildEndMarker } from '../../../../src/protocol/batches/control-batch.ts'
+import type { Random } from '../../../../src/core/async/random.ts'
+import { buildBatch } from '../../../../src/kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../../../src/kafka/protocol/batches/control-batch.ts'
 
 /** Batches form a tree. Those with the same predecessor begin at the same offset. */
 export interface Batch {

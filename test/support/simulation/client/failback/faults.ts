@@ -1,5 +1,5 @@
 /** The faults of two sites. Each begins when a node sends a request, so that it can hit any step, and ends by itself. */
-import { apiOf } from '../../../../../src/protocol/api-registry.ts'
+import { apiOf } from '../../../../../src/kafka/protocol/api-registry.ts'
 import type { Fault, Request } from '../simulated-broker.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Feature } from './plan.ts'

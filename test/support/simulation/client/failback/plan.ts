@@ -1,5 +1,5 @@
 /** What one history of two sites may contain. Each seed enables only some features. */
-import type { Random } from '../../../../../src/core/random.ts'
+import type { Random } from '../../../../../src/core/async/random.ts'
 
 /** With the share of histories that have each. */
 const FEATURES = {

@@ -2,10 +2,10 @@
  * One history of two sites in client mode, from its seed alone. The topics move between the clusters several times, by
  * a reverse or by a stop and a restore, while applications write and faults hit the steps. Then the copies must agree.
  */
-import type { Clock } from '../../../../../src/core/clock.ts'
+import type { Clock } from '../../../../../src/core/async/clock.ts'
 import { messageOf } from '../../../../../src/core/errors.ts'
+import { CreateAclsApi } from '../../../../../src/kafka/protocol/messages/30-create-acls.ts'
 import { linkRequest, mirrorRequest } from '../../../../../src/link/fakes/engine-fixture.ts'
-import { CreateAclsApi } from '../../../../../src/protocol/messages/30-create-acls.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
 import { TOPIC_PREFIX } from '../destination-rules.ts'

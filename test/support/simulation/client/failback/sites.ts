@@ -1,7 +1,8 @@
 /** Two clusters with nodes in client mode, each the source of the other. */
-import { SerialQueue } from '../../../../../src/core/serial-queue.ts'
+
+import { AclPattern, WILDCARD } from '../../../../../src/broker/metadata/acl.ts'
+import { SerialQueue } from '../../../../../src/core/async/serial-queue.ts'
 import type { Engine } from '../../../../../src/link/engine.ts'
-import { AclPattern, WILDCARD } from '../../../../../src/metadata/acl.ts'
 import { Chronicle } from '../chronicle.ts'
 import { APPLICATION, aclOf, applicationGrant, NODE_PERMISSIONS } from '../destination-rules.ts'
 import { SimulatedBroker } from '../simulated-broker.ts'

@@ -3,7 +3,7 @@
  * repeats a request that got an error or no response.
  */
 import assert from 'node:assert/strict'
-import type { MirrorAction } from '../../../../../src/core/mirror-actions.ts'
+import type { MirrorAction } from '../../../../../src/core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorRow, MirrorView } from '../../../../../src/link/api/engine-api.ts'
 import type { Engine } from '../../../../../src/link/engine.ts'
 import { allowEveryone, denyWrites, markerOf } from '../../../../../src/link/ports/index.ts'

@@ -1,0 +1,224 @@
+/** The requests that change a partition's log, each on connections of its own to the leader. */
+
+import type { Clock } from '../../../../core/async/clock.ts'
+import { offsetFromWire, offsetToWire } from '../../../../core/offset.ts'
+import type { Uuid } from '../../../../core/uuid.ts'
+import { BrokerError, checked } from '../../../../kafka/client/broker-error.ts'
+import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
+import { ProduceApi, type ProduceResponse } from '../../../../kafka/protocol/messages/00-produce.ts'
+import { DeleteRecordsApi } from '../../../../kafka/protocol/messages/21-delete-records.ts'
+import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
+import { type MarkedLog, readMarked } from './marker-check.ts'
+import { type LaneApi, type LaneTiming, RequestLane } from './request-lane.ts'
+import type { Route, WriterClient } from './writer-ports.ts'
+
+/** A partition at its leader. */
+export interface Target extends Route {
+  readonly topicId: Uuid
+  readonly partition: number
+}
+
+export interface Produced {
+  readonly baseOffset: number
+  /** Kafka returns a timestamp for a batch that repeats the sequences of an earlier one, and does not append it. */
+  readonly isDuplicate: boolean
+}
+
+export interface Markers {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+  readonly count: number
+}
+
+/**
+ * Selects the connection of a run of batches. A broker takes milliseconds to validate a filler batch, so fillers do not
+ * share one with records. Backlogs of small batches all share one, so that each request carries many partitions.
+ * `live` is a few small batches. Those of all partitions share a request, on a connection that is not held up.
+ */
+export type Traffic = 'live' | 'records' | 'small-batches' | 'fillers'
+
+type ProducedPartition = ProduceResponse['responses'][number]['partitionResponses'][number]
+
+type Write<Fields> = Fields & { readonly target: Target }
+
+/** The most batches of one partition that are sent before the first has a response. */
+export const BATCHES_IN_FLIGHT_MAX = 5
+/** The most markers of one partition in a request. */
+export const MARKERS_MAX = 1000
+/** A broker starts the next request of a connection only when the last one is replicated. */
+const DATA_LANES = 4
+const SHARED_LANES = { fillers: DATA_LANES, 'small-batches': DATA_LANES + 1 } as const
+const MARKERS_VERSION = 1
+
+const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
+const keyOf = ({ target }: Write<unknown>): string => nameOf(target.topic, target.partition)
+
+const byTopic = <Item extends Write<unknown>>(items: readonly Item[]): [string, Item[]][] => [
+  ...Map.groupBy(items, ({ target }) => target.topic),
+]
+
+const entriesOf = <Entry extends { readonly partitionIndex: number }>(
+  topics: readonly { readonly name: string; readonly partitions: readonly Entry[] }[],
+): Map<string, Entry> =>
+  new Map(
+    topics.flatMap(({ name, partitions }) => partitions.map(entry => [nameOf(name, entry.partitionIndex), entry])),
+  )
+
+const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced> => ({
+  keyOf,
+  sizeOf: ({ bytes }) => bytes.length,
+  sizeMax: 4 * 1024 * 1024,
+  inFlightMax: BATCHES_IN_FLIGHT_MAX,
+  async send(connection, items, sendBy) {
+    const topicData = byTopic(items).map(([name, writes]) => ({
+      name,
+      topicId: (writes[0] as Write<unknown>).target.topicId,
+      partitionData: writes.map(({ target, bytes }) => ({ index: target.partition, records: bytes })),
+    }))
+    const { response } = await connection.send(ProduceApi, { acks: -1, timeoutMs, topicData }, { sendBy })
+    // A response has either the names of the topics or their ids.
+    const entries = new Map<string, Map<number, ProducedPartition>>()
+    for (const { name, topicId, partitionResponses } of response.responses) {
+      const ofTopic = entries.get(name || topicId) ?? new Map<number, ProducedPartition>()
+      for (const entry of partitionResponses) ofTopic.set(entry.index, entry)
+      entries.set(name || topicId, ofTopic)
+    }
+    const isByName = Boolean(response.responses[0]?.name)
+    return item => {
+      const { topic, topicId, partition } = item.target
+      const entry = entries.get(isByName ? topic : topicId)?.get(partition)
+      const { baseOffset, logAppendTimeMs } = checked(`Produce to ${keyOf(item)}`, entry)
+      return { baseOffset: offsetFromWire(baseOffset), isDuplicate: logAppendTimeMs !== -1n }
+    }
+  },
+})
+
+/** The response has one error code for all markers of a partition, so success does not prove that all were appended. */
+const writeMarkers: LaneApi<Write<Markers & { offset: number }>, MarkedLog> = {
+  keyOf,
+  sizeOf: ({ count }) => count,
+  sizeMax: 5 * MARKERS_MAX,
+  inFlightMax: 2,
+  async send(connection, items, sendBy) {
+    if (connection.versionFor(WriteTxnMarkersApi.key, { min: MARKERS_VERSION, max: MARKERS_VERSION }) === undefined)
+      throw new BrokerError('WriteTxnMarkers', ErrorCode.UNSUPPORTED_VERSION)
+    const markers = items.flatMap(({ target, producerId, producerEpoch, count }) => {
+      const topics = [{ name: target.topic, partitionIndexes: [target.partition] }]
+      const marker = { producerId, producerEpoch, coordinatorEpoch: 0, transactionResult: false, topics }
+      return new Array<typeof marker>(count).fill(marker)
+    })
+    const [{ response }, logOf] = await Promise.all([
+      connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION, sendBy }),
+      readMarked(connection, items),
+    ])
+    const entries = entriesOf(response.markers.flatMap(({ topics }) => topics))
+    return item => {
+      checked(`WriteTxnMarkers for ${keyOf(item)}`, entries.get(keyOf(item)))
+      return logOf(item)
+    }
+  },
+}
+
+const deleteRecords = (timeoutMs: number): LaneApi<Write<{ offset: number }>, number> => ({
+  keyOf,
+  sizeOf: () => 1,
+  sizeMax: 10_000,
+  inFlightMax: 1,
+  async send(connection, items) {
+    const topics = byTopic(items).map(([name, writes]) => ({
+      name,
+      partitions: writes.map(({ target, offset }) => ({
+        partitionIndex: target.partition,
+        offset: offsetToWire(offset),
+      })),
+    }))
+    const entries = entriesOf((await connection.send(DeleteRecordsApi, { topics, timeoutMs })).response.topics)
+    return item => offsetFromWire(checked(`DeleteRecords for ${keyOf(item)}`, entries.get(keyOf(item))).lowWatermark)
+  },
+})
+
+/** The methods take the `permit` of `RequestLane.call`, and reject as it does. */
+export class WriteRequests {
+  readonly #client: WriterClient
+  readonly #timing: LaneTiming
+  readonly #opened: { close(): void }[] = []
+  /** The partitions whose last request was slow. Its response does not say which of them was the cause. */
+  readonly #slow = new Set<string>()
+  readonly #produce
+  readonly #markers
+  readonly #deletes
+  #isClosed = false
+
+  constructor(client: WriterClient, clock: Clock) {
+    const { requestTimeoutMs } = client.options.settings
+    // The broker should respond before the connection gives up, because a lost response costs a long wait.
+    const timeoutMs = Math.ceil(requestTimeoutMs / 2)
+    this.#client = client
+    this.#timing = { clock, requestTimeoutMs }
+    this.#produce = this.#lanes({ ...produce(timeoutMs), onEnded: (items, isSlow) => this.#onProduced(items, isSlow) })
+    this.#markers = this.#lanes(writeMarkers)
+    this.#deletes = this.#lanes(deleteRecords(timeoutMs))
+  }
+
+  /** The batches of a partition that are in flight together must use the same function, which keeps their order. */
+  producer(target: Target, traffic: Traffic): (bytes: Buffer, permit: () => void) => Promise<Produced> {
+    const index =
+      traffic === 'live' ? this.#liveLane(target) : traffic === 'records' ? laneOf(target) : SHARED_LANES[traffic]
+    const lane = this.#produce(target.leader, index)
+    return (bytes, permit) => lane.call({ target, bytes }, permit)
+  }
+
+  /**
+   * The first idle lane, or else the one that has waited least. A request that is not replicated blocks its lane. The
+   * partitions of a slow request therefore part, and the others avoid the lane that stays slow.
+   */
+  #liveLane(target: Target): number {
+    let [quickest, latestMs] = [laneOf(target), Number.NEGATIVE_INFINITY]
+    if (this.#slow.size > 0 && this.#slow.has(keyOf({ target }))) return quickest
+    for (let index = 0; index < DATA_LANES; index++) {
+      const { waitingSinceMs, wasSlow } = this.#produce(target.leader, index)
+      if (wasSlow) continue
+      if (waitingSinceMs === undefined) return index
+      if (waitingSinceMs > latestMs) [quickest, latestMs] = [index, waitingSinceMs]
+    }
+    return quickest
+  }
+
+  #onProduced(items: readonly Write<unknown>[], isSlow: boolean): void {
+    if (isSlow) for (const item of items) this.#slow.add(keyOf(item))
+    else if (this.#slow.size > 0) for (const item of items) this.#slow.delete(keyOf(item))
+  }
+
+  /** `offset` is where the first marker must land. */
+  writeMarkers(target: Target, markers: Markers & { offset: number }, permit: () => void): Promise<MarkedLog> {
+    return this.#markers(target.leader).call({ target, ...markers }, permit)
+  }
+
+  /** Resolves to the log start offset. */
+  deleteRecords(target: Target, offset: number, permit: () => void): Promise<number> {
+    return this.#deletes(target.leader).call({ target, offset }, permit)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const lane of this.#opened) lane.close()
+  }
+
+  #lanes<Item, Result>(api: LaneApi<Item, Result>): (brokerId: number, index?: number) => RequestLane<Item, Result> {
+    const byBroker = new Map<number, RequestLane<Item, Result>[]>()
+    return (brokerId, index = 0) => {
+      const lanes = byBroker.get(brokerId) ?? []
+      let lane = lanes[index]
+      if (!lane) {
+        lane = new RequestLane(api, () => this.#client.pool.connectTo(brokerId), this.#timing)
+        lanes[index] = lane
+        byBroker.set(brokerId, lanes)
+        this.#opened.push(lane)
+        if (this.#isClosed) lane.close()
+      }
+      return lane
+    }
+  }
+}
+
+const laneOf = ({ topicId, partition }: Target): number => (topicId.charCodeAt(0) + partition) % DATA_LANES

@@ -1,0 +1,64 @@
+/** The groups and share groups of the destination in client mode. */
+
+import type { ApiError } from '../../../broker/metadata/api-error.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
+import { alterGroupConfigs, describeGroupConfigs } from '../../../kafka/client/group-config-requests.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import type { ConfigAlteration } from '../../../kafka/client/topic-requests.ts'
+import { type DestinationAdapter, type DestinationGroups, NotLinkCoordinator } from '../../../link/ports/index.ts'
+import { batched } from '../controller-batches.ts'
+import { configRefusal } from '../group-commit.ts'
+import { listGroupIds } from '../groups/group-listing.ts'
+import { GroupRequests } from '../groups/group-requests.ts'
+import { brokersOffsetRetention } from '../groups/offset-retention.ts'
+import type { ChangesInFlight } from './changes-in-flight.ts'
+
+export interface ClientGroupsOptions {
+  readonly client: KafkaClient
+  /** False unless this node is the link coordinator. */
+  readonly mayWrite: () => boolean
+  readonly commits: Pick<ChangesInFlight, 'track'>
+  readonly clock: Clock
+  readonly random: Random
+}
+
+type ClientGroups = Pick<
+  DestinationAdapter,
+  'groups' | 'commitGroupOffsets' | 'setShareGroupOffsets' | 'groupConfigs' | 'alterGroupConfigs'
+> & {
+  readonly shareGroups: DestinationGroups
+}
+
+export function clientGroups({ client, commits, ...options }: ClientGroupsOptions): ClientGroups {
+  const cluster = { kafkaBrokers: () => client.pool.brokers }
+  const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
+  const requests = new GroupRequests({ ...options, track: commits.track, cluster, brokers })
+  const retentionMs = brokersOffsetRetention({ cluster, brokers, clock: options.clock })
+  const alterConfigs = batched<ConfigAlteration, ApiError & { readonly name: string }>(
+    alterations =>
+      client.pool.sendToAny(async connection => {
+        if (!options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
+        const results = await commits.track(() => alterGroupConfigs(connection, alterations))
+        return results.map(result => ({ ...result, name: result.resourceName }))
+      }),
+    { keyOf: ({ name }) => name, sizeOf: ({ changes }) => [...changes].length },
+  )
+  return {
+    groupConfigs: groupIds => client.pool.sendToAny(connection => describeGroupConfigs(connection, groupIds)),
+    alterGroupConfigs: async (name, changes) => configRefusal(name, await alterConfigs({ name, changes })),
+    groups: {
+      groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
+      offsets: groupId => requests.read(groupId),
+      get retentionMs() {
+        return retentionMs()
+      },
+    },
+    shareGroups: {
+      groupIds: () => listGroupIds({ cluster, kind: 'share' }, brokers),
+      offsets: groupId => requests.readShareStarts(groupId),
+    },
+    commitGroupOffsets: (groupId, offsets) => requests.commit(groupId, offsets),
+    setShareGroupOffsets: (groupId, offsets) => requests.setShareStarts(groupId, offsets),
+  }
+}

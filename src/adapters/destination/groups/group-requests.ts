@@ -1,0 +1,190 @@
+/** Reads and writes the offsets of the groups of the destination, as an admin client does. */
+
+import { sleep } from '../../../core/async/clock.ts'
+import type { GroupMembership } from '../../../core/vocabulary/group-members.ts'
+import { BrokerError } from '../../../kafka/client/broker-error.ts'
+import { ConnectionLanes, type ConnectionOpener } from '../../../kafka/client/connection-lanes.ts'
+import { groupMembers } from '../../../kafka/client/group-members.ts'
+import {
+  describeShareGroupOffsets,
+  hasOffset,
+  offsetFetch,
+  type PartitionOffset,
+} from '../../../kafka/client/group-requests.ts'
+import { type BrokerCall, type Connection, type Connections, perBroker } from '../../../kafka/client/shared-requests.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { OffsetCommitApi } from '../../../kafka/protocol/messages/08-offset-commit.ts'
+import { OffsetDeleteApi } from '../../../kafka/protocol/messages/47-offset-delete.ts'
+import { AlterShareGroupOffsetsApi } from '../../../kafka/protocol/messages/91-alter-share-group-offsets.ts'
+import {
+  type DestinationGroup,
+  type GroupCommit,
+  type GroupOffset,
+  NotLinkCoordinator,
+} from '../../../link/ports/index.ts'
+import { commitWithoutMember, isDeletion, refusalText } from '../group-commit.ts'
+import { GroupCoordinators, type GroupCoordinatorsOptions, isCoordinatorError } from './group-coordinators.ts'
+
+interface GroupRequestsOptions extends GroupCoordinatorsOptions {
+  readonly brokers: Connections & ConnectionOpener
+  /** Checked right before every write, because a deposed link coordinator must not write. */
+  readonly mayWrite: () => boolean
+  /** Runs each write. */
+  readonly track?: <T>(send: () => Promise<T>) => Promise<T>
+}
+
+/** These versions identify topics by name. */
+const OFFSET_COMMIT = { min: 2, max: 9 }
+/** The longest that a commit is in flight. A new link coordinator waits this long for those of its predecessor. */
+const COMMIT_MS = 10_000
+
+/** Concurrent reads share their requests. A read never rejects. */
+export class GroupRequests {
+  readonly #options: GroupRequestsOptions
+  readonly #coordinators: GroupCoordinators
+  readonly #lanes: ConnectionLanes
+  /** By group: resolves when its last commit without a response is too old to arrive. */
+  readonly #lostCommits = new Map<string, Promise<void>>()
+  readonly #offsets: BrokerCall<string, PartitionOffset[]>
+  readonly #members: BrokerCall<string, GroupMembership>
+  readonly #shareOffsets: BrokerCall<string, PartitionOffset[]>
+
+  constructor(options: GroupRequestsOptions) {
+    this.#options = options
+    this.#coordinators = new GroupCoordinators(options)
+    this.#lanes = new ConnectionLanes(options.brokers, options.clock)
+    this.#offsets = perBroker(options.brokers, offsetFetch)
+    this.#members = perBroker(options.brokers, groupMembers)
+    this.#shareOffsets = perBroker(options.brokers, describeShareGroupOffsets)
+  }
+
+  async read(groupId: string): Promise<DestinationGroup> {
+    await this.#lostCommits.get(groupId)
+    const result = await this.#coordinators.send(groupId, id =>
+      Promise.all([this.#offsets(id, groupId), this.#members(id, groupId)]),
+    )
+    return typeof result === 'number' ? unreadable(result, { groupId }) : groupOf(...result)
+  }
+
+  async readShareStarts(groupId: string): Promise<DestinationGroup> {
+    await this.#lostCommits.get(groupId)
+    const result = await this.#coordinators.send(groupId, id =>
+      Promise.all([this.#shareOffsets(id, groupId), this.#members(id, groupId)]),
+    )
+    if (result === ErrorCode.GROUP_ID_NOT_FOUND) return groupOf([], { hasMembers: false, members: [] })
+    if (typeof result === 'number') return unreadable(result, { groupId })
+    const failed = result[0].find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    return failed ? unreadable(failed.errorCode, { groupId, topic: failed.topic }) : groupOf(...result)
+  }
+
+  async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
+    if (isDeletion(offsets)) {
+      const codes = await this.#write(groupId, connection => deleteAt(connection, groupId, offsets))
+      if ([codes].flat().every(code => code === ErrorCode.NONE)) return { kind: 'committed' }
+    }
+    return await commitWithoutMember({ groupId, offsets }, async some => {
+      const result = await this.#write(groupId, connection => commitTo(connection, groupId, some))
+      return typeof result === 'number' ? some.map(() => result) : result
+    })
+  }
+
+  /** Creates the group if it does not exist. */
+  async setShareStarts(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
+    const result = await this.#write(groupId, connection => alterShareOffsets(connection, groupId, offsets))
+    return typeof result === 'number' ? { kind: 'failed', message: refusalText(result, { groupId }) } : result
+  }
+
+  #write<T extends object>(groupId: string, send: (connection: Connection) => Promise<T>): Promise<T | number> {
+    return this.#coordinators.send(groupId, brokerId =>
+      this.#lanes.run(brokerId, connection => {
+        if (!this.#options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
+        return (this.#options.track?.(() => send(connection)) ?? send(connection)).catch(error => {
+          if (!(error instanceof BrokerError)) this.#noteLostCommit(groupId)
+          throw error
+        })
+      }),
+    )
+  }
+
+  /**
+   * The engine reads a group before it commits, and takes an offset that it did not write last for a client's. A read
+   * therefore waits for lost commits, or a late one would rewind the group and end its sync with a conflict.
+   */
+  #noteLostCommit(groupId: string): void {
+    const tooOld = sleep(this.#options.clock, COMMIT_MS).then(() => {
+      if (this.#lostCommits.get(groupId) === tooOld) this.#lostCommits.delete(groupId)
+    })
+    this.#lostCommits.set(groupId, tooOld)
+  }
+}
+
+function unreadable(errorCode: number, of: { groupId: string; topic?: string }): DestinationGroup {
+  return { kind: 'retriable', message: refusalText(errorCode, of) }
+}
+
+const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: GroupMembership): DestinationGroup => ({
+  kind: 'offsets',
+  offsets: offsets
+    .filter(hasOffset)
+    .map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata })),
+  hasMembers,
+  ...(members.length > 0 && { members }),
+})
+
+/** Resolves to the error codes. */
+async function deleteAt(connection: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> {
+  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, some]) => ({
+    name,
+    partitions: some.map(({ partition }) => ({ partitionIndex: partition })),
+  }))
+  const { response } = await connection.send(OffsetDeleteApi, { groupId, topics }, { timeoutMs: COMMIT_MS })
+  return [response, ...response.topics.flatMap(({ partitions }) => partitions)].map(({ errorCode }) => errorCode)
+}
+
+async function alterShareOffsets(
+  connection: Connection,
+  groupId: string,
+  offsets: readonly GroupOffset[],
+): Promise<GroupCommit> {
+  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topicName, starts]) => ({
+    topicName,
+    partitions: starts.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: BigInt(offset) })),
+  }))
+  const { response } = await connection.send(AlterShareGroupOffsetsApi, { groupId, topics }, { timeoutMs: COMMIT_MS })
+  const results = response.responses.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map(({ errorCode }) => ({ errorCode, topic })),
+  )
+  const failed = [{ ...response, topic: undefined }, ...results].find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+  if (!failed) return { kind: 'committed' }
+  const { errorCode, topic } = failed
+  if (isCoordinatorError(errorCode)) throw new BrokerError('AlterShareGroupOffsets', errorCode)
+  if (errorCode === ErrorCode.NON_EMPTY_GROUP) return { kind: 'in-use' }
+  if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
+    return { kind: 'other-type', message: `group '${groupId}' has a different type on this cluster` }
+  return { kind: 'failed', message: refusalText(errorCode, { groupId, topic }) }
+}
+
+/** An error code per offset. */
+async function commitTo(connection: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> {
+  const topics = Map.groupBy(offsets, ({ topic }) => topic)
+  const version = connection.versionFor(OffsetCommitApi.key, OFFSET_COMMIT)
+  const request = {
+    groupId,
+    memberId: '',
+    topics: [...topics].map(([name, partitions]) => ({
+      name,
+      // The source's leader epochs are not valid in this cluster.
+      partitions: partitions.map(({ partition: partitionIndex, offset, metadata: committedMetadata }) => {
+        return { partitionIndex, committedOffset: BigInt(offset), committedLeaderEpoch: -1, committedMetadata }
+      }),
+    })),
+  }
+  const { response } = await connection.send(OffsetCommitApi, request, { version, timeoutMs: COMMIT_MS })
+  const codes = new Map(
+    response.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, errorCode }) => [`${name}/${partitionIndex}`, errorCode]),
+    ),
+  )
+  for (const code of codes.values()) if (isCoordinatorError(code)) throw new BrokerError('OffsetCommit', code)
+  return offsets.map(({ topic, partition }) => codes.get(`${topic}/${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
+}

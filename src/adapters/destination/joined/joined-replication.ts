@@ -1,0 +1,64 @@
+/** The link engine's Replication port: replicas from the metadata, and follower positions from the led partitions. */
+
+import { isActiveBroker, isJavaBroker, isLockstepNode } from '../../../broker/metadata/lockstep-nodes.ts'
+import type { MetadataImage } from '../../../broker/metadata/metadata-image.ts'
+import type { Partition } from '../../../broker/replica/partition.ts'
+import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { PartitionReplicas, Replication } from '../../../link/ports/index.ts'
+import { stateTopicName } from '../state-topic.ts'
+
+type LedPartition = Pick<Partition, 'assignment' | 'followerEnd' | 'highWatermark' | 'expectedCommitBlocker'>
+
+export interface JoinedReplicationOptions {
+  readonly image: () => MetadataImage
+  readonly replicas: { lookup(topicId: Uuid, partition: number): LedPartition }
+}
+
+export type JoinedReplication = Replication & { stateBlocker(): string | undefined }
+
+export function joinedReplication({ image, replicas }: JoinedReplicationOptions): JoinedReplication {
+  const led = (topicId: Uuid | undefined, partition: number): LedPartition | undefined => {
+    try {
+      return topicId && replicas.lookup(topicId, partition)
+    } catch (error) {
+      if (error instanceof PartitionUnavailable) return undefined
+      throw error
+    }
+  }
+  return {
+    replicasOf: (topicId, partition) => replicasOf(image(), topicId, partition),
+    brokersEnd(topicId, partition) {
+      const found = led(topicId, partition)
+      return found && brokersEnd(image(), found)
+    },
+    commitBlocker: (topicId, partition) => led(topicId, partition)?.expectedCommitBlocker,
+    stateBlocker: () => led(image().topicIds.get(stateTopicName), 0)?.expectedCommitBlocker,
+  }
+}
+
+function replicasOf(image: MetadataImage, topicId: Uuid, partition: number): PartitionReplicas | undefined {
+  const placed = image.topics.get(topicId)?.partitions[partition]
+  if (!placed) return undefined
+  const { leader, replicas, isr, addingReplicas } = placed
+  const brokers = replicas
+    .filter(id => isJavaBroker(image, id) && (isr.includes(id) || !addingReplicas.includes(id)))
+    .map(id => {
+      const broker = image.brokers.get(id)
+      return { id, isInSync: isr.includes(id), isActive: broker !== undefined && isActiveBroker(broker) }
+    })
+  return {
+    leader: leader < 0 ? undefined : { id: leader, kind: isLockstepNode(image, leader) ? 'node' : 'kafka' },
+    brokers,
+    nodes: replicas.filter(id => isLockstepNode(image, id)),
+  }
+}
+
+/** The high watermark counts only while a Kafka broker is in the ISR: the nodes alone may have advanced it. */
+function brokersEnd(image: MetadataImage, partition: LedPartition): number | undefined {
+  const { assignment, highWatermark } = partition
+  const inSync = assignment.isr.filter(id => isJavaBroker(image, id))
+  const brokers = inSync.length > 0 ? inSync : assignment.replicas.filter(id => isJavaBroker(image, id))
+  const end = Math.max(inSync.length > 0 ? highWatermark : -1, ...brokers.map(id => partition.followerEnd(id)))
+  return end < 0 ? undefined : end
+}

@@ -1,0 +1,170 @@
+/** The fetch state of one partition, and its sink. Calls to the sink never overlap. */
+import { Backoff } from '../../../core/async/backoff.ts'
+import type { Clock } from '../../../core/async/clock.ts'
+import type { Random } from '../../../core/async/random.ts'
+import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import type { BrokerConnection } from '../../../kafka/network/broker-connection.ts'
+import type { FetchSink, SinkDecision } from '../../../link/ports/index.ts'
+import type { Backlog } from './read-ahead.ts'
+
+/** Where the partition is led, as the fetcher last routed it. */
+export interface Route {
+  readonly leader: number
+  readonly leaderEpoch: number
+  /** Zero uuid if the source has none. */
+  readonly topicId: Uuid
+}
+
+/**
+ * The phases of a partition:
+ * - `waiting`: for metadata, or for the end of a backoff.
+ * - `ready`: the next fetch of its slot includes it.
+ * - `fetching`: a request is in flight.
+ * - `delivering`: its sink is busy.
+ * - `stopped`: final.
+ */
+export type FetchPhase = 'waiting' | 'ready' | 'fetching' | 'delivering' | 'stopped'
+
+/** The source offsets that were last reported to the sink, and when. */
+export interface SeenPositions {
+  readonly receivedMs: number
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+  readonly logStartOffset: number
+  readonly leaderEpoch: number
+}
+
+/** The sink's decision, the error that it threw, or undefined if the partition was stopped. */
+export type SinkOutcome = SinkDecision | { readonly failed: unknown } | undefined
+
+const BACKOFF_MS_MAX = 10_000
+
+/** Serves one start of a partition. A restart creates a new instance. */
+export class PartitionFetch {
+  readonly topic: string
+  readonly partition: number
+  readonly sink: FetchSink
+  route: Route | undefined
+  /** The preferred read replica that the leader returned, and when that expires (KIP-392). */
+  readReplica: { readonly brokerId: number; readonly untilMs: number } | undefined
+  /** As of the leader's last redirect to a follower. */
+  leaderLogStart = { offset: 0, timeMs: 0 }
+  /** The connection and leader epoch for which the divergence check has run. */
+  checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
+  /** That check compares batches, because epochs are unavailable. */
+  comparesBatches = false
+  seen: SeenPositions | undefined
+  /** Set after the sink has accepted a response from a distant source, for the backfill to consider. */
+  backlog: Backlog | undefined
+  /** True if the last report to the sink was a transient error or a throttle, which any response ends. */
+  awaitsResponse = false
+  /** When the current call to the sink began. */
+  deliveringSinceMs = 0
+  /** When its slot last received records for it. */
+  servedAtMs = 0
+  readonly #clock: Clock
+  readonly #quickBackoff: Backoff
+  readonly #slowBackoff: Backoff
+  #phase: FetchPhase = 'waiting'
+  readonly #stopping = new AbortController()
+  #calls = 0
+  /** Set if `stop` waits for a call. */
+  #idle: PromiseWithResolvers<void> | undefined
+
+  constructor(
+    target: { topic: string; partition: number; sink: FetchSink },
+    options: { clock: Clock; random: Random; retryBackoffMs: number; fetchBackoffMs: number },
+  ) {
+    this.topic = target.topic
+    this.partition = target.partition
+    this.sink = target.sink
+    this.#clock = options.clock
+    const { random, retryBackoffMs, fetchBackoffMs } = options
+    this.#quickBackoff = new Backoff({ initialMs: retryBackoffMs, maxMs: BACKOFF_MS_MAX, random })
+    this.#slowBackoff = new Backoff({
+      initialMs: fetchBackoffMs,
+      maxMs: Math.max(BACKOFF_MS_MAX, fetchBackoffMs),
+      random,
+    })
+  }
+
+  get name(): string {
+    return `${this.topic}-${this.partition}`
+  }
+
+  get phase(): FetchPhase {
+    return this.#phase
+  }
+
+  get isStopped(): boolean {
+    return this.#phase === 'stopped'
+  }
+
+  /** Ignored once the partition is stopped. */
+  enter(phase: Exclude<FetchPhase, 'stopped'>): void {
+    if (!this.isStopped) this.#phase = phase
+  }
+
+  /** Consecutive failures. */
+  get failures(): number {
+    return this.#quickBackoff.attempts + this.#slowBackoff.attempts
+  }
+
+  /** Counts a failure and returns the delay. `quick` starts at the retry backoff, and `slow` at the fetch backoff. */
+  nextDelayMs(pace: 'quick' | 'slow'): number {
+    return (pace === 'quick' ? this.#quickBackoff : this.#slowBackoff).nextMs()
+  }
+
+  /** Keeps the offsets of a response that goes to the sink, but not its records. */
+  see({ highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }: SeenPositions): void {
+    this.seen = { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
+  }
+
+  /** A fetch succeeded. */
+  recovered(): void {
+    this.#quickBackoff.reset()
+    this.#slowBackoff.reset()
+  }
+
+  /** Aborted by `stop`, to cancel requests for this partition. */
+  get signal(): AbortSignal {
+    return this.#stopping.signal
+  }
+
+  /**
+   * Runs `work`, which calls the sink unless the partition was stopped meanwhile. Resolves to the sink's decision, to
+   * the error that `work` threw, or to undefined if the partition is stopped now. Never rejects.
+   */
+  async deliver(work: () => Promise<SinkDecision | undefined>): Promise<SinkOutcome> {
+    if (this.isStopped) return undefined
+    this.enter('delivering')
+    this.deliveringSinceMs = this.#clock.monotonicMs()
+    this.#calls++
+    let outcome: SinkOutcome
+    try {
+      outcome = await work()
+    } catch (failed) {
+      outcome = { failed }
+    }
+    if (--this.#calls === 0) this.#idle?.resolve()
+    return this.isStopped ? undefined : outcome
+  }
+
+  /** Resolves when the sink is not being called and never will be again. */
+  async stop(): Promise<void> {
+    this.#phase = 'stopped'
+    this.#stopping.abort(new Error(`the fetch of ${this.name} was stopped`))
+    if (this.#calls === 0) return
+    this.#idle ??= Promise.withResolvers()
+    await this.#idle.promise
+  }
+}
+
+/** Only the topic id and the leader epoch prove that other connections read the same log. */
+export const identifiesLog = ({ topicId, leaderEpoch }: Route): boolean => topicId !== ZERO_UUID && leaderEpoch >= 0
+
+/** The route, if its slot has checked it for divergence and the result holds for other connections too. */
+export function checkedRoute({ route, checkedFor, comparesBatches }: PartitionFetch): Route | undefined {
+  const isChecked = route && checkedFor?.leaderEpoch === route.leaderEpoch && !comparesBatches
+  return isChecked && identifiesLog(route) ? route : undefined
+}

@@ -1,0 +1,278 @@
+/**
+ * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed, and
+ * no method visits the others.
+ */
+
+import { offsetToWire } from '../../../core/offset.ts'
+import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import type { FetchRequest, FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
+import type { Input } from '../../../kafka/protocol/schema/message.ts'
+import type { SourceConnectionSettings } from '../../../link/ports/index.ts'
+import type { FetchLimits, PartitionResponse, RequestedPartition } from './fetch-exchange.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
+
+const NO_SESSION = 0
+const INITIAL_EPOCH = 0
+const FINAL_EPOCH = -1
+const EPOCH_MAX = 2 ** 31 - 1
+/** First versions with sessions, and with topic ids. */
+const [SESSION_VERSION, TOPIC_ID_VERSION] = [7, 13]
+
+const sessionErrors: ReadonlySet<number> = new Set([
+  ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+  ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+  ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+])
+
+/** A partition as the broker has cached it in the session. */
+interface KnownPartition {
+  readonly topic: string
+  readonly topicId: Uuid
+  readonly partition: number
+  leaderEpoch: number
+  fetchOffset: number
+  /** The limit that was last sent. */
+  bytesMax: number
+  /** The partition's last response, unless that was an error. */
+  lastResponse: PartitionResponse | undefined
+  /** Undefined while the slot does not want the partition's responses. */
+  polled: Polled | undefined
+}
+
+export interface PolledPartition extends RequestedPartition {
+  /** Every request since then has fetched the partition, and no response has had news for its sink. */
+  readonly sinceMs: number
+}
+
+interface Polled extends PolledPartition {
+  known: KnownPartition | undefined
+}
+
+type RequestTopic = Input<typeof FetchRequest>['topics'][number]
+type RequestPartition = RequestTopic['partitions'][number]
+
+/** By partition, its response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
+export type SessionResponses = ReadonlyMap<PolledPartition, PartitionResponse | undefined>
+
+/** Allows one request at a time. The caller must call `broken` after a failed one. */
+export class SlotSession {
+  #id = NO_SESSION
+  #epoch = INITIAL_EPOCH
+  #usesTopicIds = false
+  /** By topic id or name, and partition. */
+  readonly #known = new Map<string, Map<number, KnownPartition>>()
+  /** In the order in which they were added. */
+  readonly #polled = new Map<PartitionFetch, Polled>()
+  /** Those that are new since the last response that was not throttled. */
+  readonly #unconfirmed = new Set<Polled>()
+  /** The next request removes them from the broker's session, unless they are added again. */
+  readonly #dropped = new Set<KnownPartition>()
+  #withoutTopicId = 0
+
+  get size(): number {
+    return this.#polled.size
+  }
+
+  /** True if a partition's topic has no id, so that requests must name the topics. */
+  get needsNames(): boolean {
+    return this.#withoutTopicId > 0
+  }
+
+  /** Every request fetches the partition at this offset, until it is dropped. */
+  add({ partition, route, fetchOffset }: RequestedPartition, nowMs: number): void {
+    const polled = { partition, route, fetchOffset, sinceMs: nowMs, known: undefined }
+    this.#polled.set(partition, polled)
+    this.#unconfirmed.add(polled)
+    if (route.topicId === ZERO_UUID) this.#withoutTopicId++
+  }
+
+  drop(partition: PartitionFetch): void {
+    const polled = this.#polled.get(partition)
+    if (!polled) return
+    this.#polled.delete(partition)
+    this.#unconfirmed.delete(polled)
+    if (polled.route.topicId === ZERO_UUID) this.#withoutTopicId--
+    if (!polled.known) return
+    polled.known.polled = undefined
+    this.#dropped.add(polled.known)
+  }
+
+  /** Returns the partitions that it has dropped. */
+  dropAll(): PartitionFetch[] {
+    const partitions = [...this.#polled.keys()]
+    for (const partition of partitions) this.drop(partition)
+    return partitions
+  }
+
+  /** The next response that is not throttled counts for every partition. */
+  unconfirmAll(): void {
+    for (const polled of this.#polled.values()) this.#unconfirmed.add(polled)
+  }
+
+  /**
+   * Builds a consumer's request (replica id -1). The broker fills the partitions of a full request in order, so those
+   * that have waited longest for records come first. A partition whose high watermark keeps moving is added again in
+   * every round, and would otherwise stay behind the backlogs.
+   */
+  requestFor(limits: FetchLimits, settings: SourceConnectionSettings, version: number): Input<typeof FetchRequest> {
+    const usesTopicIds = version >= TOPIC_ID_VERSION
+    if (usesTopicIds !== this.#usesTopicIds) this.broken()
+    this.#usesTopicIds = usesTopicIds
+    if (this.#epoch <= INITIAL_EPOCH) {
+      this.#known.clear()
+      this.#dropped.clear()
+      this.#unconfirmed.clear()
+      const byWait = [...this.#polled.values()].sort((a, b) => a.partition.servedAtMs - b.partition.servedAtMs)
+      for (const polled of byWait) this.#unconfirmed.add(polled)
+    }
+    const named: KnownPartition[] = []
+    for (const polled of this.#unconfirmed) {
+      const known = this.#knownOf(polled)
+      known.polled = polled
+      polled.known = known
+      this.#dropped.delete(known)
+      if (update(known, polled, limits)) named.push(known)
+    }
+    return {
+      replicaState: {},
+      maxWaitMs: limits.waitMs,
+      minBytes: settings.fetch.minBytes,
+      maxBytes: limits.responseBytesMax,
+      isolationLevel: settings.isolation === 'read_committed' ? 1 : 0,
+      rackId: settings.clientRack ?? '',
+      sessionId: this.#id,
+      sessionEpoch: version >= SESSION_VERSION ? this.#epoch : FINAL_EPOCH,
+      topics: byTopic(named),
+      forgottenTopicsData: this.#forgetDropped(),
+    }
+  }
+
+  /** True if the broker has lost the session. The next request then starts a new one. */
+  isLost(response: FetchResponse): boolean {
+    if (this.#epoch <= INITIAL_EPOCH || !sessionErrors.has(response.errorCode)) return false
+    this.broken()
+    if (response.errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#id = NO_SESSION
+    return true
+  }
+
+  /**
+   * Consumes a successful response to the last request. The result has the partitions that the broker has reported, the
+   * new ones, and those that were added before `dueMs`.
+   */
+  responsesOf(response: FetchResponse, dueMs: number): SessionResponses {
+    const omitsUnchanged = this.#epoch > INITIAL_EPOCH
+    this.#id = response.sessionId
+    this.#epoch = this.#id === NO_SESSION ? INITIAL_EPOCH : nextEpoch(this.#epoch)
+    const parts = new Map<Polled, PartitionResponse | undefined>()
+    for (const topic of response.responses) {
+      const ofTopic = this.#known.get(this.#keyOf(topic))
+      for (const part of topic.partitions) {
+        const known = ofTopic?.get(part.partitionIndex)
+        // Keep it even if the slot no longer wants it, because the broker reports a change only once.
+        if (known) known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part) : undefined
+        if (known?.polled) parts.set(known.polled, part)
+      }
+    }
+    // A throttled response omits partitions that have changed, too.
+    if (response.throttleTimeMs > 0) return parts
+    for (const polled of this.#polled.values()) {
+      if (polled.sinceMs > dueMs) break
+      this.#unconfirmed.add(polled)
+    }
+    for (const polled of this.#unconfirmed)
+      if (!parts.has(polled)) parts.set(polled, omitsUnchanged ? polled.known?.lastResponse : undefined)
+    this.#unconfirmed.clear()
+    return parts
+  }
+
+  /** The broker's session state is unknown, so the next request is a full one, which replaces the session. */
+  broken(): void {
+    this.#epoch = INITIAL_EPOCH
+  }
+
+  #knownOf({ partition: { topic, partition }, route: { topicId } }: Polled): KnownPartition {
+    const key = this.#keyOf({ topic, topicId })
+    const ofTopic = this.#known.get(key) ?? new Map<number, KnownPartition>()
+    let known = ofTopic.get(partition)
+    if (known) return known
+    known = {
+      topic,
+      topicId,
+      partition,
+      leaderEpoch: -1,
+      fetchOffset: -1,
+      bytesMax: 0,
+      lastResponse: undefined,
+      polled: undefined,
+    }
+    this.#known.set(key, ofTopic.set(partition, known))
+    return known
+  }
+
+  #forgetDropped(): Input<typeof FetchRequest>['forgottenTopicsData'] {
+    if (this.#dropped.size === 0) return []
+    const dropped = [...this.#dropped]
+    this.#dropped.clear()
+    for (const known of dropped) {
+      const ofTopic = this.#known.get(this.#keyOf(known))
+      ofTopic?.delete(known.partition)
+      if (ofTopic?.size === 0) this.#known.delete(this.#keyOf(known))
+    }
+    return byTopic(dropped).map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => partition),
+    }))
+  }
+
+  #keyOf({ topic, topicId }: { readonly topic: string; readonly topicId: Uuid }): string {
+    return this.#usesTopicIds ? topicId : topic
+  }
+}
+
+const nextEpoch = (epoch: number): number => (epoch === EPOCH_MAX ? 1 : epoch + 1)
+
+/**
+ * Returns true if the broker must be sent the partition. Small changes of the byte limit are not sent, because it varies
+ * with the number of partitions in a fetch.
+ */
+function update(known: KnownPartition, { route, fetchOffset }: Polled, { partitionBytesMax }: FetchLimits): boolean {
+  const isSame =
+    known.fetchOffset === fetchOffset &&
+    known.leaderEpoch === route.leaderEpoch &&
+    partitionBytesMax >= known.bytesMax / 2 &&
+    partitionBytesMax <= known.bytesMax * 2
+  if (isSame) return false
+  known.fetchOffset = fetchOffset
+  known.leaderEpoch = route.leaderEpoch
+  known.bytesMax = partitionBytesMax
+  return true
+}
+
+/** The response to assume while the broker reports no change. It holds no records. */
+const withoutNews = (part: PartitionResponse): PartitionResponse => ({
+  ...part,
+  records: null,
+  abortedTransactions: null,
+  preferredReadReplica: -1,
+})
+
+/** Consecutive partitions of a topic share an entry; a topic may have several. */
+function byTopic(partitions: readonly KnownPartition[]): RequestTopic[] {
+  const topics: { topic: string; topicId: Uuid; partitions: RequestPartition[] }[] = []
+  for (const { topic, topicId, partition, leaderEpoch, fetchOffset, bytesMax } of partitions) {
+    let last = topics.at(-1)
+    if (last?.topic !== topic || last.topicId !== topicId) {
+      last = { topic, topicId, partitions: [] }
+      topics.push(last)
+    }
+    last.partitions.push({
+      partition,
+      currentLeaderEpoch: leaderEpoch,
+      fetchOffset: offsetToWire(fetchOffset),
+      partitionMaxBytes: bytesMax,
+    })
+  }
+  return topics
+}

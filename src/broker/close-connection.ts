@@ -1,4 +1,0 @@
-/** A handler throws this if it can only end the connection. The listener does so, and logs the message. */
-import { RequestRefused } from '../network/headers.ts'
-
-export class CloseConnection extends RequestRefused {}

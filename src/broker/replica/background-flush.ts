@@ -1,0 +1,103 @@
+/** Flushes, after a delay, the appends that no client waits for: mirrored batches and acks=0. */
+import type { Clock, Timer } from '../../core/async/clock.ts'
+import type { Replica } from './replica.ts'
+
+/** Each flush occupies one of the process's few file I/O threads, which other reads and writes need too. */
+const PARALLEL_FLUSHES = 2
+
+export class BackgroundFlush {
+  readonly #intervalMs: number
+  readonly #clock: Clock
+  readonly #failed: (partition: Replica, error: unknown) => void
+  readonly #dirty = new Set<Replica>()
+  /** Partitions whose `flush.ms` is shorter than the interval. */
+  readonly #hasty = new Map<Replica, Timer>()
+  /** Partitions whose flush is due but has not started. */
+  readonly #queue = new Set<Replica>()
+  #running = 0
+  #timer: Timer | undefined
+  #closed = false
+
+  constructor(options: { intervalMs: number; clock: Clock; failed: (partition: Replica, error: unknown) => void }) {
+    this.#intervalMs = options.intervalMs
+    this.#clock = options.clock
+    this.#failed = options.failed
+  }
+
+  /**
+   * Flushes the partition within about one interval, or earlier if `flush.ms` or `flush.messages` requires it. A failed
+   * flush is reported and retried.
+   */
+  add(partition: Replica): void {
+    if (this.#closed) return
+    const { flushMessages, flushMs } = partition.settings
+    const { logEndOffset, flushedOffset } = partition.log
+    if (logEndOffset - flushedOffset >= flushMessages) this.#flushNow(partition)
+    else if (flushMs < this.#intervalMs) this.#flushAfter(partition, flushMs)
+    else this.#addDirty(partition)
+  }
+
+  #addDirty(partition: Replica): void {
+    if (this.#closed) return
+    this.#dirty.add(partition)
+    this.#timer ??= this.#clock.after(this.#intervalMs, () => this.#flushDirty())
+  }
+
+  #flushAfter(partition: Replica, delayMs: number): void {
+    if (this.#hasty.has(partition)) return
+    const timer = this.#clock.after(delayMs, () => {
+      this.#hasty.delete(partition)
+      this.#flushNow(partition)
+    })
+    this.#hasty.set(partition, timer)
+  }
+
+  #flushNow(partition: Replica): void {
+    this.#queue.add(partition)
+    this.#workOn()
+  }
+
+  /** Drops the pending flushes. The log store flushes each log when it closes it. */
+  close(): void {
+    this.#closed = true
+    this.#timer?.cancel()
+    for (const timer of this.#hasty.values()) timer.cancel()
+    this.#hasty.clear()
+    this.#dirty.clear()
+    this.#queue.clear()
+  }
+
+  #flushDirty(): void {
+    this.#timer = undefined
+    for (const partition of this.#dirty) this.#queue.add(partition)
+    this.#dirty.clear()
+    this.#workOn()
+  }
+
+  #workOn(): void {
+    const free = Math.min(PARALLEL_FLUSHES - this.#running, this.#queue.size)
+    for (let started = 0; started < free; started++) void this.#work()
+  }
+
+  /** A stalled flush blocks only this worker, and not the next interval. */
+  async #work(): Promise<void> {
+    this.#running++
+    for (const partition of this.#queue) {
+      this.#queue.delete(partition)
+      await this.#flush(partition)
+    }
+    this.#running--
+  }
+
+  async #flush(partition: Replica): Promise<void> {
+    if (partition.unavailable) return
+    try {
+      await partition.log.flush()
+    } catch (error) {
+      if (partition.unavailable) return
+      this.#failed(partition, error)
+      // Retry after a full interval, whatever the topic's configs say, or a failing disk would cause a busy loop.
+      this.#addDirty(partition)
+    }
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * The ISR of a led partition: the committed set, a change in flight, and each follower's position. Only the controller
+ * commits a change (AlterPartition, KIP-497).
+ */
+
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import type { PartitionImage } from '../../metadata/metadata-image.ts'
+import { PartitionUnavailable } from '../partition-unavailable.ts'
+import { type FollowerFetch, FollowerState, type SentOffsets } from './follower-state.ts'
+import type { IsrProposal } from './isr-proposal.ts'
+import type { LeaderContext } from './leader-context.ts'
+
+export interface LeaderOffsets {
+  /** Without the records that the leader holds back. */
+  readonly logEndOffset: number
+  readonly highWatermark: number
+}
+
+export class InSyncReplicas {
+  readonly #brokerId: number
+  readonly #context: LeaderContext
+  readonly #followers = new Map<number, FollowerState>()
+  #assignment: PartitionImage
+  #proposal: IsrProposal | undefined
+  /** A follower must reach this offset to join the ISR, because the previous leader may have committed up to it. */
+  #epochStart: number
+
+  constructor(options: {
+    readonly brokerId: number
+    readonly assignment: PartitionImage
+    readonly logEndOffset: number
+    readonly context: LeaderContext
+  }) {
+    this.#brokerId = options.brokerId
+    this.#assignment = options.assignment
+    this.#context = options.context
+    this.#epochStart = options.logEndOffset
+    this.#forgetFollowers()
+  }
+
+  /** The log end offset when this leader epoch began. The previous leader may have exposed any offset below it. */
+  get epochStart(): number {
+    return this.#epochStart
+  }
+
+  /** The change in flight. It stays until the metadata has a later partition epoch, or the controller rejects it. */
+  get proposal(): IsrProposal | undefined {
+    return this.#proposal
+  }
+
+  /** The committed members that the change in flight does not remove. */
+  get certain(): readonly number[] {
+    const { isr } = this.#assignment
+    return this.#proposal ? isr.filter(id => this.#proposal?.isr.includes(id)) : isr
+  }
+
+  /** The Kafka brokers among the certain members. */
+  get kafkaBrokers(): number[] {
+    return this.certain.filter(id => this.#context.isKafkaBroker(id))
+  }
+
+  /** True if a Kafka broker in the ISR keeps up with the leader and has records above the high watermark. */
+  hasBrokerAhead({ logEndOffset, highWatermark }: LeaderOffsets): boolean {
+    const endOf = (id: number): number => this.#followers.get(id)?.endOffset ?? logEndOffset
+    return this.kafkaBrokers.some(id => endOf(id) > highWatermark && !this.#isLate(id, logEndOffset))
+  }
+
+  /**
+   * True if the ISR has Kafka brokers, and none has fetched for the lag time. They stay in sync while nothing is
+   * appended.
+   */
+  get areBrokersSilent(): boolean {
+    const oldestMs = this.#context.nowMs() - this.#context.lagTimeMaxMs
+    const { kafkaBrokers } = this
+    return kafkaBrokers.length > 0 && kafkaBrokers.every(id => (this.#followers.get(id)?.seenMs ?? oldestMs) < oldestMs)
+  }
+
+  /** Applies new metadata. */
+  follow(assignment: PartitionImage, logEndOffset: number): void {
+    const before = this.#assignment
+    this.#assignment = assignment
+    const epochChanged = assignment.leaderEpoch !== before.leaderEpoch
+    if (epochChanged) this.#epochStart = logEndOffset
+    if (epochChanged || assignment.partitionEpoch > (this.#proposal?.partitionEpoch ?? -1)) this.#proposal = undefined
+    if (epochChanged) this.#forgetFollowers()
+    else for (const id of this.#followers.keys()) if (!assignment.replicas.includes(id)) this.#followers.delete(id)
+    for (const id of this.#others()) if (!this.#followers.has(id)) this.#followers.set(id, this.#unseen(id))
+  }
+
+  /** After a truncation, the epoch starts no later than the new log end. */
+  truncated(logEndOffset: number): void {
+    this.#epochStart = Math.min(this.#epochStart, logEndOffset)
+    for (const follower of this.#followers.values()) follower.truncatedTo = Math.min(follower.truncatedTo, logEndOffset)
+  }
+
+  /** Records a follower's position. Throws PartitionUnavailable if it is no replica, or has a stale broker epoch. */
+  fetched(fetch: FollowerFetch, logEndOffset: number): void {
+    const { replicaId, brokerEpoch } = fetch
+    const follower = this.#followers.get(replicaId)
+    // Kafka returns this retriable error too, because the leader's metadata may be behind.
+    if (!follower)
+      throw new PartitionUnavailable(
+        ErrorCode.UNKNOWN_LEADER_EPOCH,
+        `broker ${replicaId} is not a replica of the partition`,
+      )
+    const known = this.#context.brokerEpoch(replicaId)
+    if (brokerEpoch !== -1 && known !== undefined && known > brokerEpoch)
+      throw new PartitionUnavailable(
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        `broker ${replicaId} fetched with epoch ${brokerEpoch}, but is registered with epoch ${known}`,
+      )
+    follower.fetched(fetch, { endOffset: logEndOffset, nowMs: this.#context.nowMs() })
+  }
+
+  /**
+   * The limit for the high watermark: the lowest log end in the committed ISR, in the proposed ISR, and of followers
+   * that are about to join. The controller may already have committed the proposal, and could elect any of its members.
+   */
+  end(logEndOffset: number): number {
+    let end = logEndOffset
+    for (const [id, follower] of this.#followers) {
+      const shared = Math.min(follower.endOffset, follower.truncatedTo)
+      if (shared < end && (this.#mayBeMember(id) || this.#isJoining(follower, { id, logEndOffset }))) end = shared
+    }
+    return end
+  }
+
+  /** Proposes adding the follower if it is in sync. Returns false if there is nothing to propose. */
+  expandBy(replicaId: number, leader: LeaderOffsets): boolean {
+    const { isr } = this.#assignment
+    const follower = this.#followers.get(replicaId)
+    if (this.#proposal || !follower || isr.includes(replicaId)) return false
+    if (!this.#context.isEligible(replicaId, follower.brokerEpoch)) return false
+    if (follower.endOffset < Math.max(leader.highWatermark, Math.min(this.#epochStart, leader.logEndOffset)))
+      return false
+    return this.#propose([...isr, replicaId])
+  }
+
+  /**
+   * Proposes removing the followers that lag, and returns false if there are none. If all Kafka brokers lag, they stay.
+   * They have every committed record, and the controller could not elect one outside the ISR when the Lockstep nodes
+   * die.
+   */
+  shrink({ logEndOffset }: LeaderOffsets): boolean {
+    const { isr } = this.#assignment
+    if (this.#proposal) return false
+    const isLate = (id: number): boolean => this.#isLate(id, logEndOffset)
+    const { kafkaBrokers } = this
+    const spared = kafkaBrokers.every(isLate) ? kafkaBrokers : []
+    const left = isr.filter(id => !isLate(id) || spared.includes(id))
+    return left.length < isr.length && this.#propose(left)
+  }
+
+  /** Call only after a definite rejection. A proposal that may be committed must keep limiting the high watermark. */
+  refused(proposal: IsrProposal): void {
+    if (this.#proposal === proposal) this.#proposal = undefined
+  }
+
+  /** True if these offsets have not been sent to the follower yet. */
+  lacks(replicaId: number, offsets: SentOffsets): boolean {
+    return this.#followers.get(replicaId)?.lacks(offsets) ?? false
+  }
+
+  recordSent(replicaId: number, offsets: SentOffsets): void {
+    this.#followers.get(replicaId)?.recordSent(offsets)
+  }
+
+  followerEnd(id: number): number {
+    return this.#followers.get(id)?.endOffset ?? -1
+  }
+
+  /** Log ends of the followers, -1 for one that has not fetched in this epoch. */
+  get followerEnds(): ReadonlyMap<number, number> {
+    return new Map(Array.from(this.#followers, ([id, { endOffset }]) => [id, endOffset]))
+  }
+
+  #propose(isr: readonly number[]): boolean {
+    const { leaderEpoch, partitionEpoch } = this.#assignment
+    const memberEpochs = new Map(isr.map(id => [id, this.#followers.get(id)?.brokerEpoch ?? -1]))
+    this.#proposal = { isr, leaderEpoch, partitionEpoch, memberEpochs }
+    return true
+  }
+
+  #isLate(id: number, logEndOffset: number): boolean {
+    const leader = { endOffset: logEndOffset, nowMs: this.#context.nowMs() }
+    return this.#followers.get(id)?.isCaughtUp(leader, this.#context.lagTimeMaxMs) === false
+  }
+
+  #mayBeMember(id: number): boolean {
+    return this.#assignment.isr.includes(id) || this.#proposal?.isr.includes(id) === true
+  }
+
+  #isJoining(follower: FollowerState, at: { readonly id: number; readonly logEndOffset: number }): boolean {
+    const leader = { endOffset: at.logEndOffset, nowMs: this.#context.nowMs() }
+    return (
+      follower.isCaughtUp(leader, this.#context.lagTimeMaxMs) && this.#context.isEligible(at.id, follower.brokerEpoch)
+    )
+  }
+
+  #others(): number[] {
+    return this.#assignment.replicas.filter(id => id !== this.#brokerId)
+  }
+
+  #forgetFollowers(): void {
+    this.#followers.clear()
+    for (const id of this.#others()) this.#followers.set(id, this.#unseen(id))
+  }
+
+  #unseen(id: number): FollowerState {
+    return new FollowerState({ inSync: this.#assignment.isr.includes(id), nowMs: this.#context.nowMs() })
+  }
+}

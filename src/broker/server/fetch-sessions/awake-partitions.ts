@@ -1,0 +1,150 @@
+/**
+ * The partitions of a fetch session that a request has to read. One with nothing to report sleeps until its replica
+ * changes, so that a request costs only as much as the partitions that have data.
+ */
+import type { Clock, Timer } from '../../../core/async/clock.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import type { MetadataImage } from '../../metadata/metadata-image.ts'
+import {
+  boundOf,
+  type FetchQuery,
+  type FetchTarget,
+  ofFollower,
+  type PartitionSource,
+} from '../../replica/fetch-query.ts'
+import { PartitionUnavailable } from '../../replica/partition-unavailable.ts'
+import type { FetchedPartition } from '../../replica/read-partition.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { SessionPartition } from './session-partition.ts'
+
+/** A smaller session is cheap to read, and keeps the order in which Kafka reads it. */
+const PARTITIONS_MIN = 100
+const SLEEP_MS_MAX = 10_000
+
+/** What a read depends on, apart from the partition and its replica. */
+export interface SessionReader extends Pick<FetchQuery, 'replicaId' | 'brokerEpoch' | 'isolation' | 'fromAnyReplica'> {
+  readonly image: MetadataImage
+  /** The connection, which stands for its principal. */
+  readonly client: object
+}
+
+export interface SleepParts {
+  /** The one that was passed to `take`. */
+  readonly reader: SessionReader
+  readonly replicas: PartitionSource
+  readonly clock: Clock
+  /** Only a read renews a follower's caught-up time, so this must be far below `replica.lag.time.max.ms`. */
+  readonly sleepMsMax: number
+}
+
+export class AwakePartitions {
+  /** In the order in which they are read. */
+  readonly #awake = new Set<SessionPartition>()
+  /** With the function that stops watching the replica. */
+  readonly #asleep = new Map<SessionPartition, () => void>()
+  readonly #listeners = new Set<() => void>()
+  /** Of the sleeping partitions. An abandoned session stays in the cache, and must not keep its connection and image. */
+  #reader: SessionReader | undefined
+  #timer: Timer | undefined
+  #hasWoken = false
+
+  /** True if a partition has woken since the last call of `take`. */
+  get hasWoken(): boolean {
+    return this.#hasWoken
+  }
+
+  /** The partitions to read now. All of them wake if the reader or the metadata has changed. */
+  take(reader: SessionReader): SessionPartition[] {
+    if (this.#reader && !isSameReader(this.#reader, reader)) this.#wakeAll()
+    this.#hasWoken = false
+    return [...this.#awake]
+  }
+
+  /** Calls `listener` while `hasWoken` is true. Returns the function that unsubscribes. */
+  readonly onWake = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener)
+    if (this.#hasWoken) listener()
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** A partition that is awake keeps its place. */
+  wake(partition: SessionPartition): void {
+    this.#asleep.get(partition)?.()
+    this.#asleep.delete(partition)
+    this.#awake.add(partition)
+    this.#hasWoken = true
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** Lets a partition that had records wait until the others have had their turn. */
+  moveToEnd(partition: SessionPartition): void {
+    if (this.#awake.delete(partition)) this.#awake.add(partition)
+  }
+
+  remove(partition: SessionPartition): void {
+    this.#asleep.get(partition)?.()
+    this.#asleep.delete(partition)
+    this.#awake.delete(partition)
+  }
+
+  /** Call it once the client has been sent `result`. The partition sleeps if another read would find the same. */
+  sleepIfQuiet(
+    partition: SessionPartition,
+    read: { readonly target: FetchTarget; readonly result: FetchedPartition },
+    { reader, replicas, clock, sleepMsMax }: SleepParts,
+  ): void {
+    if (this.#awake.size + this.#asleep.size < PARTITIONS_MIN) return
+    const replica = quietReplica(replicas, read, reader)
+    if (!replica || !this.#awake.delete(partition)) return
+    this.#reader = reader
+    this.#asleep.set(
+      partition,
+      replica.watch(() => this.wake(partition)),
+    )
+    // This also removes the watchers of a session that its client has abandoned.
+    this.#timer ??= clock.after(Math.min(sleepMsMax, SLEEP_MS_MAX), () => this.#wakeAll())
+  }
+
+  #wakeAll(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#reader = undefined
+    for (const partition of this.#asleep.keys()) this.wake(partition)
+  }
+}
+
+const isSameReader = (a: SessionReader, b: SessionReader): boolean =>
+  a.client === b.client &&
+  a.replicaId === b.replicaId &&
+  a.brokerEpoch === b.brokerEpoch &&
+  a.isolation === b.isolation &&
+  a.fromAnyReplica === b.fromAnyReplica &&
+  a.image.topics === b.image.topics &&
+  a.image.brokers === b.image.brokers &&
+  a.image.acls === b.image.acls
+
+/** Undefined unless the reader has all records and offsets. A follower must also be in the ISR, which it joins by reads. */
+function quietReplica(
+  replicas: PartitionSource,
+  { target, result }: Parameters<AwakePartitions['sleepIfQuiet']>[1],
+  reader: SessionReader,
+): Replica | undefined {
+  if (result.errorCode !== ErrorCode.NONE || result.divergingEpoch || result.records.length > 0) return undefined
+  try {
+    const { topicId, partition, fetchOffset } = target
+    const led = reader.fromAnyReplica ? undefined : replicas.lookup(topicId, partition)
+    const replica = led ?? replicas.lookupReplica(topicId, partition)
+    const isQuiet =
+      !replica.isStopping &&
+      replica.leaderEpochError(target.currentLeaderEpoch) === ErrorCode.NONE &&
+      fetchOffset >= boundOf(replica, reader) &&
+      fetchOffset <= replica.log.logEndOffset &&
+      result.highWatermark === replica.highWatermark &&
+      result.logStartOffset === replica.log.logStartOffset &&
+      (!ofFollower(reader) || led?.isr.includes(reader.replicaId) === true)
+    return isQuiet ? replica : undefined
+  } catch (error) {
+    if (error instanceof PartitionUnavailable) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,333 @@
+/**
+ * Fetch (1), versions 4–18; the dispatch table calls it.
+ *
+ * 4: baseline (isolation level, aborted transactions). 5: log start offsets. 6: KAFKA_STORAGE_ERROR. 7: fetch sessions
+ * (KIP-227). 9: leader epochs (KIP-320). 10: zstd. 11: rack, preferred replica (KIP-392). 12: flexible, last fetched
+ * epoch and divergence (KIP-595). 13: topic ids. 15: replica state (KIP-903). 16: current leader and its address
+ * (KIP-951). 17, 18: raft only.
+ *
+ * Reads whole batches in the order of the request or of its session and waits until `minBytes` are there or `maxWaitMs`
+ * are over. Read_committed answers end at the last stable offset and list aborted transactions. Answers are as large as
+ * the request, `fetch.max.bytes` and the client's own pace allow, out of one budget of memory for all clients.
+ * Consumers need READ on the topic, followers CLUSTER_ACTION. In a cluster with other brokers consumers may be sent to
+ * one of them (redirected-fetch.ts).
+ */
+
+import { ZERO_UUID } from '../../../core/uuid.ts'
+import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { FetchApi, type FetchRequest, type FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
+import type { Input } from '../../../kafka/protocol/schema/message.ts'
+import type { MetadataImage, TopicImage } from '../../metadata/metadata-image.ts'
+import { fetchFromLog } from '../../replica/fetch-from-log.ts'
+import type { FetchQuery, FetchTarget } from '../../replica/fetch-query.ts'
+import { type FetchedPartition, refusedFetch } from '../../replica/read-partition.ts'
+import { ResponseMemory } from '../../replica/response-memory.ts'
+import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
+import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
+import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
+import { beginRound, type PartitionWithResponse, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
+import { type PartitionResponse, SessionPartition, type WantedPartition } from '../fetch-sessions/session-partition.ts'
+import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
+import { type RedirectedFetch, redirectedFetch } from '../redirected-fetch.ts'
+import { resolveFetched } from '../resolve-topic.ts'
+
+/** KAFKA_STORAGE_ERROR is unknown to clients up to this version. */
+const NO_STORAGE_ERROR_VERSION_MAX = 5
+/** From this version on a consumer may have been sent here by the leader (KIP-392). */
+const ANY_REPLICA_VERSION = 11
+/** From this version on a follower says its broker epoch. */
+const REPLICA_STATE_VERSION = 15
+/** From this version on the answer names the present leader. */
+const CURRENT_LEADER_VERSION = 16
+/** Of one partition's answer without its records, about. */
+const PARTITION_BYTES = 40
+/** One answer takes at most this part of the memory for answers that is free. */
+const SHARES = 16
+const SHARE_BYTES_MIN = 64 * 1024
+
+export const fetch = handlerOf(FetchApi, {
+  versions: { min: 4, max: 18 },
+  async handle(broker, request, origin) {
+    const replicaId = origin.version >= REPLICA_STATE_VERSION ? request.replicaState.replicaId : request.replicaId
+    const { version } = origin
+    const round = beginRound(broker.fetchSessions, request, { version, fromFollower: replicaId >= 0 })
+    if ('errorCode' in round) return { throttleTimeMs: 0, errorCode: round.errorCode, responses: [] }
+    if (replicaId >= 0) origin.throttle?.exempt()
+    const readable = replicaId >= 0 ? readableByFollower(broker, origin) : readableByConsumer(broker, origin)
+    const { clock, replicas, settings } = broker
+    const { client, progress } = origin
+    const awake = round.session?.awake
+    const reader = readerOf(request, origin, replicaId)
+    const memory = new ResponseMemory(broker.responseBudget, client.signal, broker.responseBuffers)
+    progress.onResponseSent(() => memory.release())
+    const deadlineMs = clock.monotonicMs() + request.maxWaitMs
+    const endpoints = new Map<number, NodeEndpoint>()
+    const read = async (): Promise<Read[]> => {
+      const resolved = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
+      const redirected = replicaId === CONSUMER_REPLICA_ID ? redirectedOf(broker, request, { resolved, origin }) : NONE
+      const targets = resolved
+        .map(one => (redirected.has(one) ? undefined : one.target))
+        .filter(one => one !== undefined)
+      // Whoever is sent elsewhere need not wait for the others.
+      const maxWaitMs = redirected.size > 0 ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
+      const onWake = resolved.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
+      const fetched = (
+        await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
+      ).values()
+      const { image } = broker.controller
+      return resolved.map(one => {
+        const { wanted, topic, errorCode } = one
+        const elsewhere = redirected.get(one)
+        const target = elsewhere ? undefined : one.target
+        const result = elsewhere?.result ?? (target ? fetched.next().value : undefined) ?? missingPartition(errorCode)
+        const here = responseOf(result, { wanted, topic, origin, image, endpoints })
+        const response = elsewhere ? { ...here, preferredReadReplica: elsewhere.replica } : here
+        return { wanted, response, target, result, isRedirected: elsewhere !== undefined }
+      })
+    }
+    let responses = await read()
+    const mayWait = (): boolean => clock.monotonicMs() < deadlineMs && !client.signal.aborted
+    while (awake?.hasWoken && mayWait() && !isDue(responses, request, reader)) responses = await read()
+    const bytes = responses.reduce((sum, { result }) => sum + PARTITION_BYTES + result.records.length, 0)
+    const mayRespond = replicaId >= 0 || (origin.throttle?.mayFetch(bytes) ?? true)
+    const { errorCode, sessionId, included } = mayRespond ? round.conclude(responses) : round.postpone()
+    // A request that waits for more bytes would read all its records again whenever a partition wakes.
+    if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
+      const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
+      for (const { wanted, target, result } of responses)
+        if (target && wanted instanceof SessionPartition) awake.sleepIfQuiet(wanted, { target, result }, parts)
+    }
+    return {
+      throttleTimeMs: 0,
+      errorCode,
+      ...(version >= 7 ? { sessionId } : {}),
+      responses: byTopic(included, version),
+      nodeEndpoints: [...endpoints.values()],
+    }
+  },
+  failed(request, errorCode, { version }) {
+    // Before version 7 there is no error of the whole answer.
+    if (version >= 7) return { throttleTimeMs: 0, errorCode, responses: [] }
+    return {
+      throttleTimeMs: 0,
+      responses: request.topics.map(({ topic, topicId, partitions }) => ({
+        topic,
+        topicId,
+        partitions: partitions.map(({ partition }) => ({
+          partitionIndex: partition,
+          errorCode,
+          highWatermark: -1n,
+          abortedTransactions: null,
+          records: EMPTY,
+        })),
+      })),
+    }
+  },
+})
+
+const EMPTY = Buffer.alloc(0)
+const CONSUMER_REPLICA_ID = -1
+const DEBUGGING_REPLICA_ID = -2
+const NONE: ReadonlyMap<Resolved, RedirectedFetch> = new Map()
+
+/** A wanted partition, with what to read or why there is nothing to read. */
+interface Resolved {
+  readonly wanted: WantedPartition
+  readonly topic: TopicImage | undefined
+  readonly errorCode: number
+  readonly target: FetchTarget | undefined
+}
+
+/** A partition's result, and its response. `target` is absent unless it was read here. */
+interface Read extends PartitionWithResponse {
+  readonly target: FetchTarget | undefined
+  readonly result: FetchedPartition
+  readonly isRedirected: boolean
+}
+
+function readerOf(request: FetchRequest, { image, client, version }: RequestOrigin, replicaId: number): SessionReader {
+  return {
+    image,
+    client,
+    replicaId,
+    brokerEpoch: version >= REPLICA_STATE_VERSION ? Number(request.replicaState.replicaEpoch) : -1,
+    fromAnyReplica:
+      replicaId === DEBUGGING_REPLICA_ID || (replicaId === CONSUMER_REPLICA_ID && version >= ANY_REPLICA_VERSION),
+    isolation: request.isolationLevel === 1 ? 'read_committed' : 'read_uncommitted',
+  }
+}
+
+/** False if only a partition that has woken has ended the wait, so that the request can read it and wait on. */
+function isDue(reads: readonly Read[], { minBytes }: FetchRequest, reader: SessionReader): boolean {
+  const isUrgent = ({ wanted, response, target, result, isRedirected }: Read): boolean =>
+    isRedirected ||
+    (target !== undefined && (result.errorCode !== ErrorCode.NONE || result.divergingEpoch !== undefined)) ||
+    (reader.replicaId >= 0 && wanted instanceof SessionPartition && wanted.lacks(response))
+  return reads.reduce((sum, { result }) => sum + result.records.length, 0) >= minBytes || reads.some(isUrgent)
+}
+
+/** May the asker read the topic? undefined = a topic id that belongs to no topic. */
+type Readable = (topic: string | undefined) => boolean
+
+function readableByFollower(broker: BrokerContext, origin: RequestOrigin): Readable {
+  const all = allowedOnCluster(broker, origin, 'CLUSTER_ACTION')
+  return () => all
+}
+
+/** Each topic is decided once per request. */
+function readableByConsumer(broker: BrokerContext, origin: RequestOrigin): Readable {
+  if (isEverythingAllowed(broker)) return () => true
+  const known = new Map<string | undefined, boolean>([[undefined, true]])
+  return name => {
+    const decided = known.get(name)
+    if (decided !== undefined || name === undefined) return decided ?? true
+    const result = allowed(broker, origin, { operation: 'READ', resource: 'TOPIC', name })
+    known.set(name, result)
+    return result
+  }
+}
+
+/**
+ * Partitions that the image lacks, or that the asker may not read, are answered without being looked up, and do not end
+ * the wait of the others.
+ */
+function resolve(image: MetadataImage, wanted: WantedPartition, readable: Readable): Resolved {
+  const { partition, requested } = wanted
+  const inSession = wanted instanceof SessionPartition ? wanted : undefined
+  const name =
+    wanted.topicId === ZERO_UUID ? wanted.topic : (image.topics.get(wanted.topicId)?.name ?? inSession?.topicName)
+  if (!readable(name))
+    return { wanted, topic: undefined, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, target: undefined }
+  const { errorCode, topic } = resolveFetched(image, wanted, inSession?.topicName)
+  if (topic && inSession) inSession.topicName = topic.name
+  if (!topic) return { wanted, topic, errorCode, target: undefined }
+  const target = {
+    topicId: topic.id,
+    topic: topic.name,
+    partition,
+    fetchOffset: Number(requested.fetchOffset),
+    currentLeaderEpoch: requested.currentLeaderEpoch,
+    lastFetchedEpoch: requested.lastFetchedEpoch,
+    partitionBytesMax: requested.partitionMaxBytes,
+  }
+  return { wanted, topic, errorCode, target }
+}
+
+/** Those that are not read here. */
+function redirectedOf(
+  broker: BrokerContext,
+  request: FetchRequest,
+  { resolved, origin }: { readonly resolved: readonly Resolved[]; readonly origin: RequestOrigin },
+): ReadonlyMap<Resolved, RedirectedFetch> {
+  const redirected = resolved.flatMap(one => {
+    const { target, topic } = one
+    const elsewhere = target && topic && redirectedFetch(broker, request, { target, topic, origin })
+    return elsewhere ? [[one, elsewhere] as const] : []
+  })
+  return new Map(redirected)
+}
+
+/** One result per target, in their order. */
+async function readTargets(
+  broker: BrokerContext,
+  request: FetchRequest,
+  of: Pick<FetchQuery, 'targets' | 'maxWaitMs' | 'onWake'> & {
+    readonly reader: SessionReader
+    readonly origin: RequestOrigin
+    readonly memory: ResponseMemory
+  },
+): Promise<FetchedPartition[]> {
+  const { client, throttle } = of.origin
+  const { replicaId, brokerEpoch = -1, fromAnyReplica = false, isolation } = of.reader
+  const { fetchBytesMax } = broker.settings
+  const quotaBytes = (replicaId < 0 && throttle?.fetchBytesMax) || Number.POSITIVE_INFINITY
+  const bytesMax = Math.min(request.maxBytes, fetchBytesMax, client.responseBytesMax, shareOf(broker), quotaBytes)
+  const query = {
+    replicaId,
+    brokerEpoch,
+    fromAnyReplica,
+    isolation,
+    maxWaitMs: of.maxWaitMs,
+    minBytes: Math.min(request.minBytes, bytesMax),
+    bytesMax,
+    targets: of.targets,
+    memory: of.memory,
+    signal: client.signal,
+    onWake: of.onWake,
+  }
+  return await fetchFromLog(broker.replicas, query, broker.clock)
+}
+
+/** The fewer memory is left, the smaller the answers: a hundred clients that take none cannot use it up. */
+const shareOf = ({ responseBudget }: BrokerContext): number =>
+  Math.max(SHARE_BYTES_MIN, Math.floor(responseBudget.freeBytes / SHARES))
+
+/** Kafka's answer for what it does not even look up, to the letter. */
+const missingPartition = (errorCode: number): FetchedPartition => ({
+  ...refusedFetch(errorCode),
+  abortedTransactions: errorCode === ErrorCode.INCONSISTENT_TOPIC_ID ? null : [],
+})
+
+/** Neighbours of one topic share an entry. */
+function byTopic(
+  reported: readonly PartitionWithResponse[],
+  version: number,
+): Input<typeof FetchResponse>['responses'] {
+  const topics: { topic: string; topicId: WantedPartition['topicId']; partitions: PartitionResponse[] }[] = []
+  for (const { wanted, response } of reported) {
+    const { topic, topicId } = wanted
+    const last = topics.at(-1)
+    const same = last && (version >= TOPIC_ID_VERSION ? last.topicId === topicId : last.topic === topic)
+    if (same) last.partitions.push(response)
+    else topics.push({ topic, topicId, partitions: [response] })
+  }
+  return topics
+}
+
+function responseOf(
+  result: FetchedPartition,
+  of: {
+    readonly wanted: WantedPartition
+    readonly topic: TopicImage | undefined
+    readonly origin: RequestOrigin
+    /** The newest: who waited learns where the leader went meanwhile. */
+    readonly image: MetadataImage
+    readonly endpoints: Map<number, NodeEndpoint>
+  },
+): PartitionResponse {
+  const { version } = of.origin
+  const { partition } = of.wanted
+  const response: PartitionResponse = {
+    partitionIndex: partition,
+    errorCode: errorCodeFor(version, result.errorCode),
+    highWatermark: BigInt(result.highWatermark),
+    lastStableOffset: BigInt(result.lastStableOffset),
+    logStartOffset: BigInt(result.logStartOffset),
+    abortedTransactions:
+      result.abortedTransactions?.map(({ producerId, firstOffset }) => ({
+        producerId,
+        firstOffset: BigInt(firstOffset),
+      })) ?? null,
+    records: result.records,
+    ...(result.divergingEpoch
+      ? {
+          divergingEpoch: {
+            epoch: result.divergingEpoch.epoch,
+            endOffset: BigInt(result.divergingEpoch.endOffset),
+          },
+        }
+      : {}),
+  }
+  const movedAway =
+    result.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || result.errorCode === ErrorCode.FENCED_LEADER_EPOCH
+  if (!movedAway || version < CURRENT_LEADER_VERSION) return response
+  const place = of.topic && of.image.topics.get(of.topic.id)?.partitions[partition]
+  const { leader, endpoint } = currentLeader(of.image, place, of.origin.client.listener)
+  if (endpoint) of.endpoints.set(endpoint.nodeId, endpoint)
+  return { ...response, currentLeader: leader }
+}
+
+const errorCodeFor = (version: number, errorCode: number): number =>
+  errorCode === ErrorCode.KAFKA_STORAGE_ERROR && version <= NO_STORAGE_ERROR_VERSION_MAX
+    ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+    : errorCode

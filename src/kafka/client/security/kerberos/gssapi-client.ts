@@ -1,0 +1,54 @@
+/** The GSSAPI mechanism, configured with the JAAS options of Java's Krb5LoginModule. */
+import { messageOf } from '../../../../core/errors.ts'
+import { readUserFile } from '../../../../core/user-file.ts'
+import {
+  AuthenticationAborted,
+  type ClientExchange,
+  type ClientMechanism,
+} from '../../../network/sasl/client-exchange.ts'
+import { requirePackage } from '../optional-package.ts'
+import type { SaslSettings } from '../sasl-settings.ts'
+import { KerberosProcess } from './kerberos-process.ts'
+
+export function gssapiClient({ properties, options, clock }: SaslSettings): ClientMechanism {
+  const service = options.get('serviceName') ?? properties['sasl.kerberos.service.name']?.trim()
+  if (!service) throw new Error('GSSAPI needs sasl.kerberos.service.name, which is usually kafka')
+  const { file, environment } = credentialStore(options)
+  requirePackage('koffi', 'Kerberos')
+  let current: KerberosProcess | undefined
+
+  async function start(host: string): Promise<ClientExchange> {
+    // The library reports an unreadable file only as "no credentials available".
+    if (file !== undefined)
+      await readUserFile(file).catch(error => {
+        throw new AuthenticationAborted(messageOf(error))
+      })
+    if (!current?.acceptsExchanges) current = new KerberosProcess(environment, clock)
+    return current.begin({ principal: options.get('principal'), service: `${service}@${host}` })
+  }
+
+  return {
+    name: 'GSSAPI',
+    begin(host) {
+      let exchange: ClientExchange | undefined
+      return {
+        async next(challenge) {
+          exchange ??= await start(host)
+          return await exchange.next(challenge)
+        },
+      }
+    },
+  }
+}
+
+/** The keytab or ticket cache, and the environment variables that point the Kerberos library to it. */
+function credentialStore(options: SaslSettings['options']): { file?: string; environment: Record<string, string> } {
+  const isOn = (option: string): boolean => options.get(option)?.toLowerCase() === 'true'
+  const keytab = options.get('keyTab')
+  if (isOn('useKeyTab') && keytab !== undefined && options.has('principal'))
+    return { file: keytab, environment: { KRB5_CLIENT_KTNAME: `FILE:${keytab}`, KRB5CCNAME: 'MEMORY:link' } }
+  if (!isOn('useTicketCache'))
+    throw new Error('sasl.jaas.config must have useKeyTab=true with keyTab and principal, or useTicketCache=true')
+  const cache = options.get('ticketCache')
+  return cache === undefined ? { environment: {} } : { file: cache, environment: { KRB5CCNAME: `FILE:${cache}` } }
+}

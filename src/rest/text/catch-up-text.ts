@@ -1,0 +1,13 @@
+/** The wording of a catch-up estimate, shared by the CLI and the web UI. */
+import type { CatchUp } from '../schemas/lag.ts'
+
+/** For example "42%, 3 min left" or "0%, lag not shrinking". */
+export function catchUpText(catchUp: CatchUp, formatDuration: (ms: number) => string): string {
+  const texts = {
+    CATCHING_UP: `${formatDuration(Math.ceil((catchUp.remaining_ms ?? 0) / 1000) * 1000)} left`,
+    ESTIMATING: 'estimating time',
+    NOT_SHRINKING: 'lag not shrinking',
+    STALLED: 'stalled',
+  }
+  return `${catchUp.percent}%, ${texts[catchUp.state]}`
+}

@@ -1,0 +1,87 @@
+/** Describes consistency sets and how a failover ends them, for the CLI and the web UI. Pure. */
+import { counted } from '../../core/counted.ts'
+import { durationText } from '../../core/duration-text.ts'
+import { listed } from '../../core/listed.ts'
+import { warningRowOf } from '../../core/vocabulary/warning-codes.ts'
+import type { ConsistencySetData } from '../schemas/consistency.ts'
+import type { AlterRow } from '../schemas/mirrors.ts'
+
+export interface SetOutcome {
+  readonly set: string
+  readonly isConsistent: boolean
+  readonly isUnfinished: boolean
+  /** The first words of `full`. */
+  readonly brief: string
+  readonly full: string
+}
+
+const EXPORTS_SHOWN = 3
+
+export const cutText = ({ cut_age_ms: ageMs }: ConsistencySetData): string =>
+  ageMs === null ? 'no cut' : `cut ${durationText(ageMs)} old`
+
+/** What to show beside the state of a set. The reason of a stalled cut includes its age. */
+export function setDetails(set: ConsistencySetData): string {
+  const members = `${counted(set.topics.length, 'topic')}, ${counted(set.groups.length, 'group')}`
+  return `${members}; ${set.reason ?? cutText(set)}`
+}
+
+export const endsAtCut = ({ consistency }: AlterRow): boolean =>
+  Boolean(consistency?.is_consistent || consistency?.is_unfinished)
+
+/** One for each set, and first those that fall back. `atMs` is the time of the failover or of its dry run. */
+export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShown = EXPORTS_SHOWN): SetOutcome[] {
+  const all = rows.flatMap(row => row.consistency ?? [])
+  const outcomes = [...Map.groupBy(all, ({ set }) => set)].map(([set, topics]): SetOutcome => {
+    const isDry = topics.every(({ exported_records: records }) => records === null)
+    const fallback = topics.find(topic => !topic.is_consistent)
+    const cutMs = Math.min(...topics.map(({ cut_time_ms: ms }) => ms ?? atMs))
+    const records = topics.reduce((sum, topic) => sum + (topic.exported_records ?? 0), 0)
+    const directories = topics.flatMap(topic => topic.export_directory ?? [])
+    const isUnfinished = fallback?.is_unfinished ?? false
+    const failure = isUnfinished ? 'is not ready' : `${isDry ? 'would' : 'did'} not fail over exactly once`
+    const verdict = fallback ? failure : `${isDry ? 'would end' : 'ended'} at its consistent cut`
+    const subject = `The set "${set}" ${verdict}`
+    const sentences = [
+      fallback
+        ? `${subject}: ${fallback.reason}.`
+        : `${subject}, which ${isDry ? 'is' : 'was'} ${durationText(Math.max(0, atMs - cutMs))} old.`,
+      !fallback &&
+        (isDry
+          ? 'The failover would export and drop the records beyond the cut.'
+          : 'Start its application with empty local state.'),
+      records > 0 &&
+        `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories, exportsShown)}`,
+      records > 0 &&
+        `(write back only input topics${fallback && !isUnfinished ? ', and check first whether they have kept the records' : ''}).`,
+    ]
+    return {
+      set,
+      isConsistent: !fallback,
+      isUnfinished,
+      brief: `${subject}.`,
+      full: sentences.filter(Boolean).join(' '),
+    }
+  })
+  return outcomes.sort((a, b) => Number(a.isConsistent) - Number(b.isConsistent))
+}
+
+/** Never a pattern, which would also match the exports of other sets. */
+function exportsText(paths: readonly string[], shown: number): string {
+  const parent = paths[0]?.replace(/[^/\\]+$/, '') ?? ''
+  if (paths.length < 2 || !paths.every(path => path.startsWith(parent))) return listed(paths, shown)
+  const names = paths.map(path => path.slice(parent.length))
+  return `these directories in ${parent}: ${listed(names, shown)}`
+}
+
+/** The row without what `setOutcomes` reports. */
+export function withoutSetWarnings(row: AlterRow): AlterRow {
+  if (!row.consistency) return row
+  const isKept = (_: string, index: number): boolean => warningRowOf(row.warning_codes?.[index])?.scope !== 'set'
+  return {
+    ...row,
+    warnings: row.warnings.filter(isKept),
+    warning_codes: row.warning_codes?.filter(isKept) ?? [],
+    health_reasons: row.health_reasons?.filter(({ code }) => code !== 'NO_CONSISTENT_CUT') ?? [],
+  }
+}

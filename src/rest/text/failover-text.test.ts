@@ -1,0 +1,29 @@
+/** The texts in which a failover says what it costs. */
+import { deepEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { WarningCode } from '../../core/vocabulary/warning-codes.ts'
+import type { AlterRow } from '../schemas/mirrors.ts'
+import { failoverSummary } from './failover-text.ts'
+
+function rowOf(topic: string, warnings: Partial<Record<WarningCode, string>>): AlterRow {
+  const row: Partial<AlterRow> = {
+    mirror_topic_name: topic,
+    partitions: [],
+    warnings: Object.values(warnings),
+    warning_codes: Object.keys(warnings),
+  }
+  return row as AlterRow
+}
+
+test('a finding names only the topics that it is about', () => {
+  const ofEach = { LAG_OUTDATED: 'The source does not respond.' }
+  const { risks } = failoverSummary([
+    rowOf('audit', { ...ofEach, TOPICS_LEFT_BEHIND: 'The topic clicks has no mirror.' }),
+    rowOf('invoices', ofEach),
+    rowOf('orders', { ...ofEach, GROUPS_NEED_RESET: 'Reset billing.' }),
+  ])
+  deepEqual(
+    risks.map(({ full }) => full),
+    ['orders: Reset billing.', 'The topic clicks has no mirror.', 'All topics: The source does not respond.'],
+  )
+})

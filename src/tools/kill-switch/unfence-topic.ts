@@ -1,0 +1,183 @@
+/**
+ * Carries out the kill switch's plan for one topic. Every step can be repeated. The size limit is removed last, so a
+ * run that is interrupted leaves a fenced topic, which the next run completes.
+ */
+
+import { type ConfigChanges, isConfigRefusal } from '../../adapters/destination/accepted-configs.ts'
+import { type ConfigTarget, changeConfigs } from '../../adapters/destination/config-changes.ts'
+import { allowAll, denyWrite } from '../../adapters/destination/joined/fence-values.ts'
+import { type AclEntry, AclPermission } from '../../broker/metadata/acl.ts'
+import type { ApiError } from '../../broker/metadata/api-error.ts'
+import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
+import { isRefusal } from '../../broker/metadata/missing-permission.ts'
+import { blocksHandOver } from '../../broker/metadata/placement/reassignment.ts'
+import { messageOf } from '../../core/errors.ts'
+import { checkRemoval, type RemovalEvidence } from '../../core/vocabulary/evidence.ts'
+import { exactFilter } from '../../kafka/client/acl-requests.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DeleteAclsApi } from '../../kafka/protocol/messages/31-delete-acls.ts'
+import { IncrementalAlterConfigsApi } from '../../kafka/protocol/messages/44-incremental-alter-configs.ts'
+import { AlterPartitionReassignmentsApi } from '../../kafka/protocol/messages/45-alter-partition-reassignments.ts'
+import { ListPartitionReassignmentsApi } from '../../kafka/protocol/messages/46-list-partition-reassignments.ts'
+import type { DesiredState } from '../../link/state/desired-state.ts'
+import { checkCall, checkResult, type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
+import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
+import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
+
+const FENCE_KEY = 'max.message.bytes'
+const CONFIG_SET = 0
+const CONFIG_DELETE = 1
+
+const isDeny = ({ permissionType }: AclEntry): boolean => permissionType === AclPermission.DENY
+
+/** Resolves to warnings once the controller has removed the fence. */
+export async function unfenceTopic(cluster: HostCluster, state: DesiredState, plan: TopicPlan): Promise<string[]> {
+  const { name } = plan.topic
+  await cluster.retrying(() => cancelCopies(cluster, plan))
+  // A reassignment to in-sync replicas completes at once. One that names a lagging replica would wait for it.
+  await cluster.retrying(() => reassign(cluster, name, plan.inSync))
+  await cluster.retrying(() => requireAssignment(cluster, plan))
+  if (plan.holdsSourceProducers) await cluster.retrying(() => abortTransactions(cluster, name))
+  const warnings = await clampGroupOffsets(cluster, state, plan)
+  if (String(plan.replicas) !== String(plan.inSync))
+    await cluster.retrying(() => reassign(cluster, name, plan.replicas))
+  const ofFence = {
+    reason: 'ownership_record',
+    recorded: [denyWrite(name), ...(plan.mirror ? [allowAll(name)] : [])],
+  } as const
+  // The ACLs go first. A later run or a node takes those of a topic without the size limit for its users'.
+  for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl, ofFence))
+  return [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))]
+}
+
+/**
+ * Resolves once every broker has applied the removal. Until then, it rejects writes with errors that clients do not
+ * retry.
+ */
+export function awaitWritable(cluster: HostCluster, { topic: { name }, acls }: TopicPlan): Promise<void> {
+  const hasFence = async (broker: number): Promise<boolean> => {
+    const limit = await checkCall(cluster.client.topicConfig(broker, name, FENCE_KEY), 'describe configs')
+    if (hasFenceLimit(new Map([[FENCE_KEY, limit]]))) return true
+    return acls.some(isDeny) && (await checkCall(cluster.client.deniesWrites(broker, name), 'describe ACLs'))
+  }
+  return cluster.retrying(async () => {
+    for (const broker of cluster.brokerIds)
+      if (await hasFence(broker))
+        throw transientError(`broker ${broker} is behind on metadata and has not removed the write fence`)
+  })
+}
+
+/** A reassignment that only removes replicas inherits the adding replicas of a pending one, and would wait for them. */
+async function cancelCopies(cluster: HostCluster, { topic: { name }, inSync }: TopicPlan): Promise<void> {
+  const topics = [{ name, partitionIndexes: [...inSync.keys()] }]
+  const pending = await cluster.send('any', ListPartitionReassignmentsApi, { topics })
+  checkResult(pending, 'list the pending reassignments')
+  const partitions = pending.topics
+    .flatMap(topic => topic.partitions)
+    .filter(({ partitionIndex, addingReplicas }) => blocksHandOver(addingReplicas, inSync[partitionIndex] ?? []))
+    .map(({ partitionIndex }) => ({ partitionIndex, replicas: null }))
+  if (partitions.length === 0) return
+  const response = await cluster.send('any', AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
+  for (const result of [response, ...response.responses.flatMap(topic => topic.partitions)])
+    if (result.errorCode !== ErrorCode.NO_REASSIGNMENT_IN_PROGRESS) checkResult(result, 'cancel a pending reassignment')
+}
+
+async function reassign(cluster: HostCluster, name: string, assignment: TopicPlan['replicas']): Promise<void> {
+  const partitions = assignment.map((replicas, partitionIndex) => ({ partitionIndex, replicas: [...replicas] }))
+  const response = await cluster.send('any', AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
+  for (const result of [response, ...response.responses.flatMap(topic => topic.partitions)]) {
+    // Since 4.3.2, Kafka rejects every assignment that names a cordoned broker, even one that already has the replica.
+    const isCordoned = /cordon/i.test(result.errorMessage ?? '')
+    checkResult(result, `reassign the partitions${isCordoned ? " until you clear the broker's cordoned.log.dirs" : ''}`)
+  }
+}
+
+async function requireAssignment(cluster: HostCluster, { topic, inSync }: TopicPlan): Promise<void> {
+  for (const broker of cluster.brokerIds) {
+    const [seen] = await cluster.topics([topic.name], broker)
+    if (!seen?.partitions.every(({ replicaNodes }, partition) => String(replicaNodes) === String(inSync[partition])))
+      throw transientError(`broker ${broker} has not applied the reassignment`)
+  }
+}
+
+async function abortTransactions(cluster: HostCluster, name: string): Promise<void> {
+  const topics = await cluster.topics([name])
+  if (topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0)))
+    throw transientError('a partition has no leader')
+  for (const producer of (await describeProducers(cluster, topics)).filter(hasOpenTransaction)) {
+    const { leader, partition, producerId } = producer
+    const call = cluster.client.abortTransaction(leader, { topic: name, partition, producer })
+    await checkCall(call, `abort the transaction of producer ${producerId} in partition ${partition}`)
+  }
+}
+
+/** After an unclean election a synced offset can lie beyond the log end, and its group would skip new records. */
+async function clampGroupOffsets(
+  cluster: HostCluster,
+  state: DesiredState,
+  { topic, mirror }: TopicPlan,
+): Promise<string[]> {
+  const groups = mirror ? state.groupsWrittenBy(mirror.linkId) : []
+  if (!mirror || groups.length === 0) return []
+  const partitions = topic.partitions.map(({ partitionIndex }) => partitionIndex)
+  const query = { spec: 'latest', isolation: 'read_uncommitted' } as const
+  const ends = await cluster.retrying(() => cluster.kafka.listOffsets(topic.name, partitions, query))
+  const isBeyondEnd = (at: { topic: string; partition: number; offset: number }): boolean =>
+    at.topic === topic.name && at.offset > (ends.get(at.partition) ?? at.offset)
+  const warnings: string[] = []
+  for (const group of groups.filter(id => state.groupOffsets(mirror.linkId, id).some(isBeyondEnd))) {
+    const subject = `Offsets of group ${JSON.stringify(group)} beyond the end of "${topic.name}"`
+    try {
+      const beyond = new Set((await cluster.groupOffsets(group)).filter(isBeyondEnd).map(({ partition }) => partition))
+      if (beyond.size === 0) continue
+      await cluster.commitOffsets(
+        group,
+        topic,
+        [...ends].filter(([partition]) => beyond.has(partition)),
+      )
+      warnings.push(`${subject} were reset to the end.`)
+    } catch (error) {
+      warnings.push(`${subject} were not reset: ${messageOf(error)}. Reset them with kafka-consumer-groups.sh.`)
+    }
+  }
+  return warnings
+}
+
+async function deleteAcl(cluster: HostCluster, acl: AclEntry, evidence: RemovalEvidence<AclEntry>): Promise<void> {
+  checkRemoval('ACL', [acl], evidence)
+  const { filterResults } = await cluster.send('any', DeleteAclsApi, { filters: [exactFilter(acl)] })
+  for (const result of filterResults.flatMap(ofFilter => [ofFilter, ...ofFilter.matchingAcls]))
+    checkResult(result, 'delete an ACL of the write fence')
+}
+
+/** Resolves to warnings. The brokers' defaults are unknown here, so only an override has a nearest value. */
+async function restoreConfigs(cluster: HostCluster, plan: TopicPlan): Promise<string[]> {
+  const { name } = plan.topic
+  const send = async (changes: ConfigChanges, validateOnly: boolean): Promise<ApiError> => {
+    const configs = [...changes].map(([key, value]) => ({
+      name: key,
+      value,
+      configOperation: value === null ? CONFIG_DELETE : CONFIG_SET,
+    }))
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: name, configs }]
+    const [result] = (await cluster.send('any', IncrementalAlterConfigsApi, { resources, validateOnly })).responses
+    if (!result) throw transientError('the controller returned no result')
+    if (!isConfigRefusal(result.errorCode) || isRefusal(result.errorCode))
+      checkResult(result, 'restore the topic configs')
+    return result
+  }
+  const target: ConfigTarget = {
+    overrides: new Map([...plan.fencedConfigs].map(([key, value]) => [key, value ?? ''])),
+    defaultOf: () => undefined,
+    validate: changes => send(changes, true),
+    alter: changes => send(changes, false),
+  }
+  const refused = await changeConfigs(target, plan.configs)
+  const blocker = refused.find(({ key, kept }) => hasFenceLimit(new Map([[key, kept]])))
+  if (blocker) throw new Error(`cannot restore the topic configs: ${blocker.reason}`)
+  return refused.map(
+    ({ key, wanted, kept, reason }) =>
+      `"${name}" has ${key}=${kept}, because the cluster refuses ${wanted || 'its default'} (${reason}). ` +
+      'Change it with kafka-configs.sh.',
+  )
+}

@@ -1,0 +1,63 @@
+/** A plan compares the source with the destination as it will be once the link has synced the ACLs. */
+import { match, strictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { LinkConfigs } from '../../link/config/link-configs.ts'
+import { acl } from '../../link/fakes/access-facts.ts'
+import { accessFindings } from './access-findings.ts'
+
+type Facts = Parameters<typeof accessFindings>[0]
+
+function lines(source: object, destination: object, more: Partial<Facts> = {}): string {
+  const cluster = { acls: [], scramUsers: new Map(), quotas: [], access: { bootstrapServers: 'new:9092' } }
+  const selection = {
+    configs: new LinkConfigs(new Map()),
+    selected: [{ name: 'orders' }],
+    transactionalIds: [],
+    readingGroups: [],
+  }
+  const plan = {
+    source: { ...cluster, ...selection, principal: 'User:link', ...source },
+    destination: { ...cluster, principal: 'User:nodes', ...destination },
+    choice: { mode: 'client' },
+    syncsAcls: true,
+    sourceAllowsEveryone: true,
+    destinationAllowsEveryone: false,
+    ...more,
+  }
+  return accessFindings(plan as unknown as Facts)
+    .flatMap(({ status, message, commands = [] }) => [`${status} ${message}`, ...commands])
+    .join('\n')
+}
+
+test("a lockout is a warning with commands, and the nodes' own grants do not hide it", () => {
+  match(
+    lines({}, { acls: [acl('ALLOW nodes ALL TOPIC *')] }),
+    /^WARNING .* no client to Read or Write\. .*\nkafka-acls --bootstrap-server new:9092 .* --topic orders$/,
+  )
+})
+
+test('the ACLs that the link would sync count at the destination', () => {
+  const source = { acls: [acl('ALLOW app READ TOPIC orders'), acl('ALLOW link READ TOPIC orders')] }
+  const known = { scramUsers: new Map([['app', [1]]]) }
+  strictEqual(lines(source, known), '')
+  match(lines(source, known, { syncsAcls: false }), /^WARNING User:app loses Read on the topic orders [^\n]*$/)
+})
+
+test('a synced wildcard that closes an open destination is no difference, and a missing user is', () => {
+  const scramUsers = new Map(['a', 'b', 'link'].map(user => [user, [1]]))
+  const acls = ['a', 'b'].map(user => acl(`ALLOW ${user} READ TOPIC *`))
+  strictEqual(
+    lines({ acls, scramUsers }, {}, { destinationAllowsEveryone: undefined }),
+    'WARNING User:a, User:b: The user has SCRAM credentials only at the source. Create them at the destination with kafka-configs.',
+  )
+})
+
+test('ACLs that the principal may not read are unknown', () => {
+  match(lines({}, { acls: undefined, deniesAcls: true }), /^WARNING Who may use the destination is unknown.*Describe/)
+})
+
+test('only the groups that read the selection get a grant', () => {
+  const groups = [{ groupId: 'billing' }, { groupId: 'other-team' }]
+  match(lines({ groups, readingGroups: ['billing'] }, {}), /--operation Read --group billing$/)
+  match(lines({ groups, readingGroups: undefined }, {}), /--topic orders\nWARNING The groups .* are unknown[^\n]*$/)
+})

@@ -1,0 +1,116 @@
+/** The consistency sets that a plan proposes, from what the source shows of its Streams applications. */
+import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { SETS_KEY, setsOf } from '../../link/config/consistency-configs.ts'
+import { parseLinkConfigs } from '../../link/config/link-configs.ts'
+import { proposeSets, type SetFacts, withProposedSets } from './consistency-sets.ts'
+import { type StreamsApplication, type StreamsScan, streamsApplications } from './scan/streams-scan.ts'
+
+const application = (id: string, inputs: string[], outputs: string[]): StreamsApplication => {
+  const internal = [`${id}-store-changelog`]
+  return { id, inputs, internal, outputs: [...internal, ...outputs], isTransactional: true }
+}
+const COUNTER = application('counter', ['events'], ['counts'])
+
+interface Case extends Partial<StreamsScan> {
+  readonly mode?: string
+  readonly hidesTopics?: boolean
+  readonly connectOffsets?: string[]
+  readonly group?: string
+  readonly unselected?: string[]
+}
+
+function proposal({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*', unselected = [], ...more }: Case) {
+  const streams = { applications: [COUNTER], unchecked: [], transactionVersion: 2, deniesOffsets: false, ...more }
+  const names = streams.applications.flatMap(({ inputs = [], internal, outputs }) => [inputs, internal, outputs].flat())
+  const source = {
+    streams,
+    topics: [...names, ...unselected].map(name => ({ name })),
+    selected: names.filter(name => !unselected.includes(name)).map(name => ({ name })),
+    groupFilters: [{ name: group, patternType: 'LITERAL', filterType: 'INCLUDE', topicTypes: [] }],
+  }
+  const facts = { source, choice: { mode }, applications: { connectOffsets }, hidesTopics: hidesTopics ?? false }
+  return proposeSets(facts as unknown as SetFacts)
+}
+
+test('an application is recognized by its group type, its internal topics or its transactional ids', () => {
+  const by = (id: string) => ({ transactionalIds: [`${id}-0b9d2c1e-7a41-4f0c-9d55-3c1f6e8a2b70-1`], unnamed: 0 })
+  const writers = new Map([
+    ['shop-eu-totals-changelog', by('shop')],
+    ['totals', by('shop')],
+    ['filtered', by('stateless')],
+    ['ledger', { transactionalIds: ['plain-1'], unnamed: 0 }],
+    ['shop-us-a-repartition', { transactionalIds: [], unnamed: 0 }],
+    ['hidden-a-changelog', { transactionalIds: [], unnamed: 1 }],
+  ])
+  const groups = ['shop', 'shop-eu', 'shop-us', 'stateless', 'plain', 'hidden', 'typed'].map(groupId => ({
+    groupId,
+    type: groupId === 'typed' ? 'streams' : 'classic',
+  }))
+  deepStrictEqual(streamsApplications(groups, [...writers.keys()], writers).map(Object.values), [
+    ['hidden', ['hidden-a-changelog'], [], undefined],
+    ['shop', ['shop-eu-totals-changelog'], ['shop-eu-totals-changelog', 'totals'], true],
+    ['shop-us', ['shop-us-a-repartition'], [], false],
+    ['stateless', [], ['filtered'], true],
+    ['typed', [], [], false],
+  ])
+})
+
+test('a set has the inputs, the outputs and a prefix, and the finding names what is unknown', () => {
+  const { sets, findings } = proposal({ unchecked: ['audit'] })
+  deepStrictEqual(sets, [
+    { name: 'counter', topics: ['counter-store-changelog', 'counts', 'events', 'counter-*'], groups: ['counter'] },
+  ])
+  match(findings.map(({ hint }) => hint).join(), /^Check that the set has every output.*audit are unknown\.$/)
+  deepStrictEqual(proposal({ unselected: ['counter-notes'] }).sets[0]?.topics, [
+    'counter-store-changelog',
+    'counts',
+    'events',
+  ])
+})
+
+test('applications that share a topic form one set, and a link accepts the uncommented line', () => {
+  const applications = [
+    application('a', ['in'], ['x']),
+    application('a-b', ['other'], []),
+    application('c', ['y'], ['out']),
+    application('d', ['x'], ['y']),
+  ]
+  const { sets } = proposal({ applications })
+  deepStrictEqual(sets, [
+    { name: 'a-b', topics: ['a-b-store-changelog', 'other', 'a-b-*'], groups: ['a-b'] },
+    {
+      name: 'a',
+      topics: ['a-store-changelog', 'c-store-changelog', 'd-store-changelog', 'in', 'out', 'x', 'y', 'c-*', 'd-*'],
+      groups: ['a', 'c', 'd'],
+    },
+  ])
+  const file = 'configs:\n  bootstrap.servers: a:1\n'
+  const [, value = ''] = /^ {2}# mirror\.consistency\.sets: '(.*)'$/m.exec(withProposedSets(file, sets)) ?? []
+  const { configs } = parseLinkConfigs(new Map(Object.entries({ 'bootstrap.servers': 'a:1', [SETS_KEY]: value })))
+  deepStrictEqual(setsOf(configs.overrides), sets)
+  strictEqual(withProposedSets(file, []), file)
+})
+
+test('an application that does not qualify gets one reason, unless the link copies none of its topics', () => {
+  const changed = (more: Partial<StreamsApplication>): Case => ({ applications: [{ ...COUNTER, ...more }] })
+  for (const [facts, reason] of [
+    [{ mode: 'client' }, /needs joined or standalone mode/],
+    [{ transactionVersion: 1 }, /transaction\.version=2/],
+    [{ transactionVersion: undefined }, /transaction\.version=2/],
+    [{ hidesTopics: true }, /may hide topics/],
+    [changed({ isTransactional: undefined }), /does not name the transactional producers/],
+    [changed({ isTransactional: false }), /exactly_once_v2/],
+    [changed({ inputs: undefined }), /input topics are unknown/],
+    [changed({ id: "it's*" }), /cannot name a set/],
+    [{ unselected: ['counts'], group: 'other' }, /would not copy counts, the group counter\./],
+    [{ connectOffsets: ['events'] }, /events is a progress topic/],
+    [{ deniesOffsets: undefined }, /unknown whether the link may read/],
+    [{ deniesOffsets: true }, /lacks READ on the topic __consumer_offsets/],
+  ] satisfies [Case, RegExp][]) {
+    const { sets, findings } = proposal(facts)
+    deepStrictEqual([sets, findings.length], [[], 1])
+    match(findings[0]?.message ?? '', reason)
+  }
+  deepStrictEqual(proposal({ unselected: ['events', 'counts', ...COUNTER.internal] }), { sets: [], findings: [] })
+})

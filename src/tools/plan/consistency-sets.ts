@@ -1,0 +1,107 @@
+/** Proposes a consistency set for each Kafka Streams application that qualifies, and says why another does not. */
+
+import { listed } from '../../core/listed.ts'
+import { type Finding, finding } from '../../core/vocabulary/findings.ts'
+import { topicNameProblem } from '../../link/config/config-values.ts'
+import { type ConsistencySet, SETS_KEY } from '../../link/config/consistency-configs.ts'
+import { isSelected } from '../../link/config/name-filters.ts'
+import type { PlanDraft } from './plan.ts'
+import type { StreamsApplication } from './scan/streams-scan.ts'
+
+export type SetFacts = Pick<PlanDraft, 'source' | 'choice' | 'applications' | 'hidesTopics'>
+
+export interface Proposal {
+  readonly sets: readonly ConsistencySet[]
+  readonly findings: readonly Finding[]
+}
+
+const SUBJECT = 'exactly once'
+
+const topicsOf = ({ inputs = [], internal, outputs }: StreamsApplication): string[] =>
+  [...new Set([...inputs, ...internal, ...outputs])].sort()
+
+/** Leaves out the applications of which the link would copy nothing. */
+export function proposeSets(plan: SetFacts): Proposal {
+  const { streams, groupFilters } = plan.source
+  const selected = new Set(plan.source.selected.map(({ name }) => name))
+  const byBlocker = Map.groupBy(
+    streams?.applications.filter(each => topicsOf(each).some(name => selected.has(name))) ?? [],
+    each =>
+      blockerOf(plan, each, [
+        ...topicsOf(each).filter(name => !selected.has(name)),
+        ...(isSelected(groupFilters, each.id) ? [] : [`the group ${each.id}`]),
+      ]),
+  )
+  const sets = sharingTopics(byBlocker.get(undefined) ?? []).map(members => setOf(plan, members))
+  const unchecked = streams?.unchecked ?? []
+  const hint =
+    'Check that the set has every output topic, because the source shows only recent transactions.' +
+    (unchecked.length > 0 ? ` The producers of ${listed(unchecked, 5)} are unknown.` : '')
+  const proposed = sets.map(({ groups, topics }) => {
+    const message = `With Kafka Streams 4.0 or later, ${listed(groups)} can fail over exactly once. links.yaml proposes a consistency set of ${listed(topics)}.`
+    return finding('INFO', SUBJECT, message, hint)
+  })
+  const refused = [...byBlocker].flatMap(([blocker, all]) => {
+    const ids = all.map(({ id }) => id)
+    const message = `The plan proposes no consistency set for ${listed(ids, 5)}, because ${blocker}.`
+    return blocker === undefined ? [] : finding('INFO', SUBJECT, message)
+  })
+  return { sets, findings: [...proposed, ...refused] }
+}
+
+function blockerOf(plan: SetFacts, application: StreamsApplication, unselected: readonly string[]): string | undefined {
+  const { transactionVersion = 0, deniesOffsets } = plan.source.streams ?? {}
+  const { id, inputs = [], isTransactional } = application
+  const progress = topicsOf(application).find(name => plan.applications.connectOffsets.includes(name))
+  return [
+    plan.choice.mode === 'client' && 'an exactly-once failover needs joined or standalone mode',
+    transactionVersion < 2 && 'the source does not report the feature transaction.version=2 of Kafka 4.0',
+    plan.hidesTopics && 'the source may hide topics from the principal',
+    isTransactional === undefined &&
+      'the source does not name the transactional producers, which needs READ on the topics and DESCRIBE on the transactional ids',
+    !isTransactional && 'the source shows no recent transaction of processing.guarantee=exactly_once_v2',
+    inputs.length === 0 && 'the source shows no committed offsets, so the input topics are unknown',
+    unselected.length > 0 && `the link would not copy ${listed(unselected, 5)}`,
+    progress !== undefined && `${progress} is a progress topic of the link`,
+    topicNameProblem(id) !== undefined && 'such an application id cannot name a set',
+    deniesOffsets === undefined && 'it is unknown whether the link may read the topic __consumer_offsets',
+    deniesOffsets === true &&
+      'the link lacks READ on the topic __consumer_offsets. That permission exposes the offsets of all groups, so grant it yourself, and plan again',
+  ].find(text => text !== false)
+}
+
+/** Puts applications that share a topic in one list, also if they share it only through a third one. */
+function sharingTopics(applications: readonly StreamsApplication[]): StreamsApplication[][] {
+  return applications.reduce<StreamsApplication[][]>((lists, next) => {
+    const own = new Set(topicsOf(next))
+    const sharing = lists.filter(list => list.flatMap(topicsOf).some(name => own.has(name)))
+    return [...lists.filter(list => !sharing.includes(list)), [...sharing.flat(), next]]
+  }, [])
+}
+
+/**
+ * A prefix also covers the internal topics of a later topology, but it must not take those of another application. The
+ * known topics keep their names, because a prefix misses a topic that ACLs hide from the link.
+ */
+function setOf({ source }: SetFacts, members: readonly StreamsApplication[]): ConsistencySet {
+  const groups = members.map(({ id }) => id).sort()
+  const topics = new Set(members.flatMap(topicsOf))
+  const foreign = [
+    ...source.topics.flatMap(({ name }) => (topics.has(name) ? [] : name)),
+    ...(source.streams?.applications ?? []).flatMap(({ id }) => (groups.includes(id) ? [] : `${id}-`)),
+  ]
+  const prefixes = members
+    .flatMap(({ id, internal }) => (internal.length > 0 ? `${id}-` : []))
+    .filter(prefix => !foreign.some(name => name.startsWith(prefix)))
+  return { name: groups[0] ?? '', topics: [...[...topics].sort(), ...prefixes.map(prefix => `${prefix}*`)], groups }
+}
+
+/** Adds the sets as a comment to a links file, which must end with the link's configs. */
+export function withProposedSets(linksFile: string, sets: readonly ConsistencySet[]): string {
+  if (sets.length === 0) return linksFile
+  const indent = /^ +(?=bootstrap\.servers:)/m.exec(linksFile)?.[0] ?? ''
+  return (
+    `${linksFile}${indent}# To fail over exactly once, check the topics and uncomment the next line (docs/exactly-once.md).\n` +
+    `${indent}# ${SETS_KEY}: '${JSON.stringify({ sets })}'\n`
+  )
+}

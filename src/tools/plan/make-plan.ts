@@ -1,0 +1,159 @@
+/** Reads both clusters and decides on a plan whose files pass their checks. It changes neither cluster. */
+
+import { hostname } from 'node:os'
+import { countKafkaBrokers } from '../../adapters/destination/client/members/kafka-brokers.ts'
+import { systemClock } from '../../core/async/clock.ts'
+import { messageOf } from '../../core/errors.ts'
+import { silentLogger } from '../../core/logger.ts'
+import { finding, worstFirst } from '../../core/vocabulary/findings.ts'
+import { applicationsOf } from './applications.ts'
+import { checkFiles } from './checks/check-files.ts'
+import { chooseMode, type ModeChoice, modeInUse, workingMode } from './choose-mode.ts'
+import { type Estimates, estimate, fillOf } from './estimates.ts'
+import { planFailback } from './failback.ts'
+import { kafkaAddressOf } from './files/node-properties.ts'
+import { openPlace } from './files/plan-place.ts'
+import { chooseNodeIds, joinedNodes } from './node-ids.ts'
+import type { Plan, PlanDraft } from './plan.ts'
+import { planFindings } from './plan-findings.ts'
+import type { NodeAddress, PlanRequest } from './plan-request.ts'
+import { type ClusterScan, hasHadNodes, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
+import { deniesAnyTopic, destinationGrants, hidesTopic, sourceGrants, withCanaryGrant } from './scan/missing-grants.ts'
+import { type SourceScan, scanSource } from './scan/source-scan.ts'
+import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
+import { usedIds } from './scan/used-ids.ts'
+
+const REST_PORT = 8090
+const PORTS_PER_NODE = 100
+
+type OfMode = 'choice' | 'estimates' | 'nodes' | 'idBlock' | 'nodeIds' | 'knowsControllerIds'
+
+/** Rejects if a cluster cannot be reached, or the requested mode is impossible. */
+export async function makePlan(request: PlanRequest): Promise<Plan> {
+  const { progress } = request
+  if (request.destination) progress('Checking the destination')
+  const destination =
+    request.destination &&
+    (await scanCluster(request.destination).catch(cause => {
+      throw new Error(`the destination cannot be used: ${messageOf(cause)}`, { cause })
+    }))
+  const source = await scanSource(request, destination?.clusterId ?? '')
+  const inUse = modeInUse(request, destination)
+  const wish = { ...request, mode: inUse ?? request.mode }
+  const chosen = chooseMode(wish, { source, destination, fill: fillOf(source, destination?.brokers.length ?? 1) })
+  const preferred = inUse ? { ...chosen, reason: 'The destination already has the link state of this mode.' } : chosen
+  progress('Checking permissions')
+  const facts = {
+    request,
+    source,
+    destination,
+    place: await openPlace(request.directory),
+    applications: applicationsOf(source),
+    replicationFactor: destination && (await replicationFactorOf(source, destination)),
+    ...(await accessOf(request, source, destination)),
+  }
+  progress('Checking the files')
+  const checked = await workingMode(wish, { preferred, destination }, async choice => {
+    const draft = await draftOf(facts, choice)
+    return { ...draft, check: await checkFiles(draft) }
+  })
+  const findings = planFindings(checked)
+  if (request.purpose === 'migration') return { ...checked, findings, failback: undefined }
+  progress('Checking the way back')
+  const failback = await planFailback(checked, await replicationFactorOf(source, source))
+  if (typeof failback !== 'string') return { ...checked, findings, failback }
+  const warning = finding('WARNING', 'failback', `The way back after a failover is a full copy. ${failback}`)
+  return { ...checked, findings: [...findings, warning].sort(worstFirst), failback: undefined }
+}
+
+async function accessOf(request: PlanRequest, source: SourceScan, destination: ClusterScan | undefined) {
+  const listsAcls = (scan: ClusterScan): boolean =>
+    scan.acls !== 'no authorizer' && !scan.usesIam && !scan.lacksDescribeAcls
+  const createsAcls = (scan: ClusterScan | undefined): boolean =>
+    scan !== undefined && listsAcls(scan) && !scan.lacksAclChanges
+  const blocksWrites = request.purpose === 'migration' && createsAcls(source)
+  const [ofSource, deniesOthers, destinationAllowsEveryone] = await Promise.all([
+    sourceGrants(source, blocksWrites),
+    deniesAnyTopic(source),
+    destination && deniesAnyTopic(destination).then(denies => allowsEveryone(destination, denies)),
+  ])
+  const sourceAllowsEveryone = request.sourceAllowsEveryone ?? allowsEveryone(source, deniesOthers)
+  // Without its ACLs, a source that allows access to other topics does not reveal those that it denies.
+  const mayDenySome = source.acls === undefined && !source.lacksDescribeAcls && sourceAllowsEveryone !== false
+  return {
+    grants: { source: ofSource, destination: [] },
+    hidesTopics: ofSource.some(hidesTopic) || (mayDenySome && !deniesOthers),
+    syncsAcls: listsAcls(source) && createsAcls(destination),
+    blocksWrites,
+    sourceAllowsEveryone,
+    destinationAllowsEveryone,
+  }
+}
+
+async function draftOf(facts: Omit<PlanDraft, OfMode>, choice: ModeChoice): Promise<PlanDraft> {
+  const { request, source, destination, hidesTopics } = facts
+  const { mode } = choice
+  const whole = { ...source, selected: hidesTopics ? [...source.selected, HIDDEN_TOPIC] : source.selected }
+  const fill = fillOf(whole, destination?.brokers.length ?? 1)
+  const estimates = estimate(whole, { mode, fill, lineBytesPerSecond: request.bytesPerSecond })
+  const nodes = request.nodes.length > 0 ? request.nodes : ownNodes(facts, choice, estimates)
+  const joined = mode === 'joined' ? destination : undefined
+  const used = joined && (await usedIds(joined))
+  const earlier = joined ? joinedNodes(joined, request.earlierNodes) : []
+  const addresses = nodes.map(node => kafkaAddressOf(node))
+  const ofDestination = destination && mode === 'client' ? await destinationGrants(destination, source) : []
+  return {
+    ...facts,
+    choice,
+    estimates,
+    nodes,
+    ...chooseNodeIds(addresses, earlier, used?.ids ?? []),
+    knowsControllerIds: used?.hasControllers ?? true,
+    grants: {
+      ...facts.grants,
+      destination: request.purpose === 'migration' ? ofDestination : withCanaryGrant(ofDestination),
+    },
+  }
+}
+
+/**
+ * Brokers hide the value, so it can only be known to be false: a broker lists its authorizer but not this property, or
+ * it denies a topic that provably has no ACL. With `false`, a cutover creates a first ACL that keeps no reader's access.
+ */
+export function allowsEveryone(source: ClusterScan, deniesOthers: boolean): false | undefined {
+  const { brokerConfig, acls, manager } = source
+  const isUnset =
+    brokerConfig?.get('authorizer.class.name')?.value && !brokerConfig.has('allow.everyone.if.no.acl.found')
+  if (isUnset && !manager) return false
+  return deniesOthers && Array.isArray(acls) && !hasTopicWildcard(source) ? false : undefined
+}
+
+/** The nodes on this machine. A migration can wait for a node to restart, so it needs no spare. */
+function ownNodes(
+  { request, destination }: Pick<PlanDraft, 'request' | 'destination'>,
+  choice: ModeChoice,
+  { nodes }: Estimates,
+): NodeAddress[] {
+  const length = request.purpose === 'migration' ? Math.max(1, nodes - 1) : nodes
+  const host = ownHost(choice, destination)
+  return Array.from({ length }, (_, index) => ({ host, restPort: REST_PORT + index * PORTS_PER_NODE }))
+}
+
+/** Brokers on loopback run on this machine. Only Kafka brokers and clients need to reach its nodes. */
+function ownHost({ mode }: ModeChoice, destination: ClusterScan | undefined): string {
+  const host = destination?.brokers[0]?.host ?? ''
+  if (mode === 'client') return '127.0.0.1'
+  return /^(localhost|127\.[\d.]+|::1)$/.test(host) ? host : hostname()
+}
+
+async function replicationFactorOf({ selected }: SourceScan, destination: ClusterScan): Promise<number | undefined> {
+  const { access, brokers, brokerConfig } = destination
+  const wanted = selected.reduce((most, topic) => Math.max(most, topic.replicationFactor), 0)
+  const environment = { client: access.cluster.kafka, clock: systemClock, random: Math.random, logger: silentLogger }
+  const factor = Math.min(
+    wanted,
+    hasHadNodes(destination, 'joined') ? await countKafkaBrokers(environment) : brokers.length,
+  )
+  // A service that hides its default may refuse a factor below 3.
+  return factor > Number(brokerConfig?.get('default.replication.factor')?.value ?? 2) ? factor : undefined
+}

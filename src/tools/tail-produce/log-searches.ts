@@ -1,0 +1,128 @@
+/** What `lockstep tail produce` reads from partitions: whether a batch has arrived, and what an export shares with one. */
+
+import type { ProducerStamp } from '../../adapters/destination/client/records/stamp-batch.ts'
+import type { Producer } from '../../kafka/client/transaction-requests.ts'
+import { type BatchHeader, isControl } from '../../kafka/protocol/batches/batch-header.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { type RawRecord, rawRecordsIn } from '../../kafka/protocol/batches/raw-records.ts'
+import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
+import { type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
+import type { ExportFile } from './export-file.ts'
+import { nameOf, type Place } from './fenced-producer.ts'
+
+const FETCH_BYTES = 1024 * 1024
+
+export async function offsetOf({ kafka }: HostCluster, place: Place, spec: 'earliest' | 'latest'): Promise<number> {
+  const offsets = await kafka.listOffsets(place.topic, [place.partition], { spec, isolation: 'read_uncommitted' })
+  const offset = offsets.get(place.partition)
+  if (offset === undefined) throw transientError(`the cluster returned no offset for ${nameOf(place)}`)
+  return offset
+}
+
+const isOf = (header: BatchHeader, { producerId, producerEpoch }: Producer): boolean =>
+  header.producerId === producerId && header.producerEpoch === producerEpoch
+
+/**
+ * The batches from `from` up to the marker of `fence`, after which no earlier run can write. Without a fence, they end
+ * at the present end of the log.
+ */
+export async function* batchesUpTo(
+  cluster: HostCluster,
+  place: Place,
+  { from, fence }: { readonly from: number; readonly fence: Producer | undefined },
+): AsyncGenerator<{ bytes: Buffer; header: BatchHeader }> {
+  const end = await offsetOf(cluster, place, 'latest')
+  for (let offset = from, requested = -1; offset < end && offset > requested; ) {
+    requested = offset
+    const range = { offset, maxBytes: FETCH_BYTES }
+    const { records: bytes } = await cluster.kafka.readBatches(place.topic, place.partition, range)
+    for (const header of batchesIn(bytes)) {
+      verifyBatch(bytes, header)
+      yield { bytes, header }
+      if (fence && isControl(header) && isOf(header, fence)) return
+      offset = header.lastOffset + 1
+    }
+  }
+  if (fence) throw transientError(`${nameOf(place)} does not show the marker of this run`)
+}
+
+/** A batch that was about to be sent. */
+export interface SentBatch extends Place {
+  readonly topicId: string
+  readonly stamp: ProducerStamp
+  /** The end of the log before the batch was sent. */
+  readonly searchFrom: number
+}
+
+/** A batch is absent only if the log still has every batch since the attempt. */
+export async function searchBatch(
+  cluster: HostCluster,
+  sent: SentBatch,
+  fence: Producer | undefined,
+): Promise<'written' | 'absent' | 'uncertain'> {
+  const { topicId } = await cluster.kafka.describeTopic(sent.topic)
+  const start = await offsetOf(cluster, sent, 'earliest')
+  const end = await offsetOf(cluster, sent, 'latest')
+  // The topic was replaced or truncated.
+  if (topicId !== sent.topicId || end < sent.searchFrom) return 'uncertain'
+  if (end === sent.searchFrom) return 'absent'
+  let [next, isWhole] = [sent.searchFrom, true]
+  for await (const { header } of batchesUpTo(cluster, sent, { from: Math.max(start, next), fence })) {
+    if (!isControl(header) && isOf(header, sent.stamp) && header.baseSequence === sent.stamp.sequence) return 'written'
+    isWhole &&= header.baseOffset <= next
+    next = header.lastOffset + 1
+  }
+  return isWhole && (fence !== undefined || next >= end) ? 'absent' : 'uncertain'
+}
+
+/**
+ * Resolves to a test for the offsets of the export whose records were mirrored, and are committed in the partition. An
+ * export has such records if its topic is compacted, or if it begins with a transaction that the failover has aborted.
+ * The partition may have compacted some of them, so only a different record ends the comparison.
+ */
+export async function mirroredOffsets(
+  cluster: HostCluster,
+  place: Place,
+  file: ExportFile,
+): Promise<(offset: number) => boolean> {
+  const [start, end] = [await offsetOf(cluster, place, 'earliest'), await offsetOf(cluster, place, 'latest')]
+  const isRecopy = file.origin.topicId !== undefined
+  const uncommitted = new Set<number>()
+  let common = 0
+  let there: FetchedRecords | undefined
+  for await (const { offset, timestamp, content, isTransactional } of file.committed()) {
+    if (offset >= end) break
+    if (offset >= start && (!there || offset >= there.endOffset)) {
+      there = await fetchRecords(cluster, place, offset)
+      if (!there) break
+    }
+    const record = there?.byOffset.get(offset)
+    if (record && (record.timestamp !== timestamp || !record.content.equals(content))) break
+    if (record) common = offset + 1
+    // Compaction removes aborted records, so a record that is gone may be one that the failover has aborted.
+    if (record ? record.isHidden : isRecopy && isTransactional) uncommitted.add(offset)
+  }
+  return offset => offset < common && !uncommitted.has(offset)
+}
+
+interface FetchedRecords {
+  /** Markers and aborted records are hidden. */
+  readonly byOffset: ReadonlyMap<number, RawRecord & { readonly isHidden: boolean }>
+  readonly endOffset: number
+}
+
+/** Undefined at the last stable offset. */
+async function fetchRecords({ kafka }: HostCluster, place: Place, offset: number): Promise<FetchedRecords | undefined> {
+  // Compressed batches grow when they are decoded.
+  const range = { offset, maxBytes: FETCH_BYTES / 16, isolation: 'read_committed' } as const
+  const { records: bytes, abortedBatches } = await kafka.readBatches(place.topic, place.partition, range)
+  const byOffset = new Map<number, RawRecord & { readonly isHidden: boolean }>()
+  let endOffset = offset
+  for (const header of batchesIn(bytes)) {
+    verifyBatch(bytes, header)
+    const isHidden = isControl(header) || abortedBatches?.has(header.baseOffset) === true
+    for (const record of rawRecordsIn(bytes, header)) byOffset.set(record.offset, { ...record, isHidden })
+    endOffset = header.lastOffset + 1
+  }
+  return endOffset > offset ? { byOffset, endOffset } : undefined
+}
