@@ -15,6 +15,8 @@ import { IncidentCounts } from './mirror/partition/partition-metrics.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
 import { Cutovers } from './operations/cutover/cutovers.ts'
 import { resumedGroups } from './operations/cutover/resumed-groups.ts'
+import { failOver } from './operations/failover/failover.ts'
+import { failoverView } from './operations/failover/report/stored-report.ts'
 import { adoptGroup } from './operations/links/adopt-group.ts'
 import { adoptPeerId } from './operations/links/adopt-peer-id.ts'
 import { alterLinkConfigs } from './operations/links/alter-link-configs.ts'
@@ -65,7 +67,6 @@ import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
 import { decodeStateRecord, reservedIdsStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
 import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
-import { failoverView } from './views/failover-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
 import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
@@ -294,7 +295,12 @@ export class Engine implements api.LinkEngine {
     options: Parameters<api.LinkEngine['alterMirrors']>[2],
   ): Promise<api.AlterMirrorRow[]> {
     const request = { link, action, ...options, together: options.together ?? false }
-    const rows = await this.#operate(context => alterMirrors(context, request, id => this.#lagsOf(id)))
+    const lagsOf = (id: MirrorId) => this.#lagsOf(id)
+    const rows = await this.#operate(context =>
+      action === 'failover'
+        ? failOver(context, request, lagsOf)
+        : alterMirrors(context, { ...request, action }, lagsOf),
+    )
     return options.validateOnly ? rows.map(row => withHealth(this.#context, link, row)) : rows
   }
 

@@ -5,13 +5,11 @@ import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
 import type { Uuid } from '../../core/uuid.ts'
-import { warningCodes } from '../../core/vocabulary/warning-codes.ts'
-import { coded, distinct, type Warning } from '../../core/vocabulary/warnings.ts'
+import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
-import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
-import { canBeCut, cutOfMirror, mirrorsInCut, topicInCut } from '../state/cut-holds.ts'
+import { canBeCut, cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -21,11 +19,12 @@ import { isDecided, membersOf, setOfMirror } from './set-members.ts'
 
 type Parts = Pick<EngineParts, 'desired'>
 
-/** What a request has found of the sets of its topics. */
-export interface SetsReport {
-  /** The local groups whose offsets in this mirror topic come from a cut. Undefined unless the topic ends at one. */
-  groupsOfCut(topic: string): readonly string[] | undefined
-  report(row: AlterMirrorRow): AlterMirrorRow
+/** How a failover ends one topic of a set. */
+export interface SetEnding {
+  readonly consistency: FailoverConsistency
+  /** Only in a dry run: the cut at which the logs would end, and what could delay that. */
+  readonly cut?: CutRecord | undefined
+  readonly warnings?: readonly Warning[] | undefined
 }
 
 /** Of a mirror that a failover has stopped. If one topic of a set has fallen back, all have. */
@@ -49,7 +48,7 @@ export function consistencyOf({ desired }: Parts, record: MirrorRecord): Failove
 }
 
 /** The same for a result. It is not consistent while other topics of the cut are still mirrors. */
-function finalConsistencyOf(parts: Parts, record: MirrorRecord): FailoverConsistency | undefined {
+export function finalConsistencyOf(parts: Parts, record: MirrorRecord): FailoverConsistency | undefined {
   const consistency = consistencyOf(parts, record)
   const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
   const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record) : []
@@ -77,42 +76,16 @@ export function cutWarnings(consistency: FailoverConsistency | undefined): Warni
   ]
 }
 
-/** Updates a stored row, because the failover of a set can end after its response. */
-export function withFinalConsistency(parts: Parts, record: MirrorRecord, row: AlterMirrorRow): AlterMirrorRow {
-  const consistency = finalConsistencyOf(parts, record)
-  if (!consistency) return row
-  const { warnings = [], groupOffsets } = row
-  const fellBackLater =
-    !consistency.isConsistent && !consistency.isUnfinished && warnings.some(({ code }) => code === 'CUT_UNFINISHED')
-  const unknown =
-    fellBackLater && groupOffsets?.map(each => ({ ...each, repeatedRecords: null, estimatedRepeats: null }))
-  const others = warnings.filter(({ code }) => warningCodes[code].scope !== 'set')
-  return {
-    ...row,
-    ...(unknown && { groupOffsets: unknown }),
-    consistency,
-    warnings: [...cutWarnings(consistency), ...others],
-  }
-}
-
-/** For a failover that runs. The report is complete once all its topics have stopped. */
-export const recordedSets = (parts: Parts & Pick<EngineParts, 'clock'>, linkId: Uuid): SetsReport =>
-  setsReport(parts, linkId, (record, row) => {
-    if (!row) return { consistency: consistencyOf(parts, record) }
-    // A cancelled restore or reverse has no partitions in its row.
-    return row.partitions.length > 0 ? { consistency: finalConsistencyOf(parts, record) } : {}
-  })
-
 /** For a dry run. */
 export async function previewSets(
   parts: Parts & DecisionParts,
   linkId: Uuid,
   request: { readonly topics: readonly string[]; readonly useLatestOffsets?: boolean | undefined },
-): Promise<SetsReport> {
+): Promise<(record: MirrorRecord) => SetEnding | undefined> {
   const { desired, runtime } = parts
   const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(canBeCut)
   const sets = [...new Set(mirrors.flatMap(record => setOfMirror(desired, record) ?? []))]
-  const previews = await mapAll(sets, async (set): Promise<Found> => {
+  const previews = await mapAll(sets, async (set): Promise<SetEnding> => {
     const cut = desired.cut(linkId, set.name)
     const check = async (): Promise<string | undefined> => {
       if (request.useLatestOffsets) return AS_REQUESTED
@@ -131,10 +104,10 @@ export async function previewSets(
       warnings: used && commitWarnings(parts, used),
     }
   })
-  return setsReport(parts, linkId, record => {
+  return record => {
     const name = canBeCut(record) ? setOfMirror(desired, record)?.name : undefined
-    return previews.find(({ consistency }) => consistency?.set === name) ?? {}
-  })
+    return previews.find(({ consistency }) => consistency.set === name)
+  }
 }
 
 export const OFFSETS_REMEDY = `Restart this cluster's brokers of ${OFFSETS_TOPIC}, or lower that topic's min.insync.replicas`
@@ -157,63 +130,5 @@ function commitWarnings({ desired, destination }: DecisionParts, { linkId, set, 
   )
 }
 
-const groupPrefixIn = (desired: Parts['desired'], linkId: Uuid): string =>
+export const groupPrefixIn = (desired: Parts['desired'], linkId: Uuid): string =>
   groupPrefixOf(new LinkConfigs(desired.link(linkId)?.configs ?? new Map()))
-
-interface Found {
-  readonly warnings?: readonly Warning[] | undefined
-  readonly consistency?: FailoverConsistency | undefined
-  /** Only in a dry run, whose rows describe the whole logs. */
-  readonly cut?: CutRecord | undefined
-}
-
-function setsReport(
-  { desired, clock }: Pick<EngineParts, 'desired' | 'clock'>,
-  linkId: Uuid,
-  find: (record: MirrorRecord, row?: AlterMirrorRow) => Found,
-): SetsReport {
-  const groupsOfCut = (topic: string): string[] | undefined => {
-    const record = desired.mirror(linkId, topic)
-    if (!record || !find(record).consistency?.isConsistent) return undefined
-    return setOfMirror(desired, record)?.groups.map(name => groupPrefixIn(desired, linkId) + name)
-  }
-  const report = (row: AlterMirrorRow): AlterMirrorRow => {
-    const record = desired.mirror(linkId, row.mirrorTopicName)
-    const { consistency, cut, warnings = [] } = record && row.errorCode === null ? find(record, row) : {}
-    if (!record || !consistency) return row
-    const reported = {
-      ...row,
-      consistency,
-      warnings: distinct([...cutWarnings(consistency), ...warnings, ...(row.warnings ?? [])]),
-    }
-    if (!consistency.isConsistent && !consistency.isUnfinished && !cut) return reported
-    const { splitTransactions: _, groupOffsets, ...whole } = reported
-    const ageMs = Math.max(0, Math.round(clock.nowMs() - (consistency.cutTimeMs ?? 0)))
-    const exact = { state: 'SYNCED', reason: null, ageMs, repeatedRecords: 0, estimatedRepeats: 0 } as const
-    const ofCut = groupsOfCut(row.mirrorTopicName)
-    const groups = groupOffsets?.map(each => (ofCut?.includes(each.group) ? { ...each, ...exact } : each))
-    return { ...whole, ...(groups && { groupOffsets: groups }), ...(cut && endsAtCut(row, cut, record)) }
-  }
-  return { groupsOfCut, report }
-}
-
-function endsAtCut(
-  row: AlterMirrorRow,
-  cut: CutRecord,
-  record: MirrorRecord,
-): Pick<AlterMirrorRow, 'partitions' | 'openTransactions'> {
-  const ends = topicInCut(cut, record)?.partitions ?? []
-  return {
-    openTransactions: ends.reduce((sum, { aborts }) => sum + aborts, 0),
-    partitions: row.partitions.map(each => {
-      const stopOffset = ends[each.partition]?.end ?? 0
-      const hidden = Math.max(0, (each.stopOffset ?? 0) - stopOffset)
-      return {
-        ...each,
-        stopOffset,
-        endOffset: null,
-        lastKnownLag: each.lastKnownLag === null ? null : each.lastKnownLag + hidden,
-      }
-    }),
-  }
-}

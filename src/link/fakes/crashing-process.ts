@@ -25,6 +25,7 @@ export class CrashingProcess {
   #plan: CrashPlan | undefined
   #named: { readonly name: string; readonly side: CrashPlan['side'] } | undefined
   #killed = false
+  #singleFailure: { readonly at: number; readonly error: Error } | undefined
   readonly #failures = new Map<string, Error>()
 
   get killed(): boolean {
@@ -40,6 +41,11 @@ export class CrashingProcess {
   failNext(name: string, error: Error | undefined): void {
     if (error) this.#failures.set(name, error)
     else this.#failures.delete(name)
+  }
+
+  /** The effect that comes after `at` further ones fails with `error`, without happening. */
+  failOnce(at: number, error: Error): void {
+    this.#singleFailure = { at: this.effects.length + at, error }
   }
 
   /** Kills the process at the effect that comes after `plan.at` further ones. */
@@ -62,6 +68,7 @@ export class CrashingProcess {
     const failure = this.#failures.get(name)
     if (failure) throw failure
     const index = this.effects.push(name) - 1
+    if (this.#singleFailure?.at === index) throw this.#singleFailure.error
     const named = this.#named?.name === name ? this.#named.side : undefined
     const planned = this.#plan?.at === index ? this.#plan.side : named
     if (planned === 'before') this.#die(name)

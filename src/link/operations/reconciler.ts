@@ -12,10 +12,10 @@ import { mirrorQueue } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { finishGivingBack } from '../tasks/reversal/return-source.ts'
 import { isInRetryWindow } from '../views/retry-window-view.ts'
+import { finishStop } from './failover/run/run-failover.ts'
 import { finishLinkDeletion } from './links/delete-link.ts'
 import { changeFence, wantedFence } from './mirrors/change-fence.ts'
 import { finishMirrorCreation } from './mirrors/create-mirror.ts'
-import { continueStop } from './mirrors/failover-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
 import { continueRestore, isRestoring } from './restore/continue-restore.ts'
 import { advanceRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
@@ -168,7 +168,7 @@ export class Reconciler {
       if (stopping)
         this.#continue(mirrorQueue(id), async () => {
           const record = context.desired.mirror(linkId, mirrorTopic)
-          if (record?.topicId === topicId && record.stopping) await stops.run(phase => continueStop(context, id, phase))
+          if (record?.topicId === topicId && record.stopping) await stops.run(phase => finishStop(context, id, phase))
         })
       else
         this.#continue(`restore of ${mirrorQueue(id)}`, () =>

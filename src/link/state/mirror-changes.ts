@@ -1,6 +1,7 @@
 /** Durable changes of mirror records, one at a time per mirror: read what is replayed, decide, append. */
 
 import type { Clock } from '../../core/async/clock.ts'
+import type { OperationalError } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
 import type { StateRecord } from '../ports/index.ts'
@@ -42,9 +43,12 @@ export class MirrorChanges {
   current(id: MirrorId): MirrorRecord {
     const record = this.#find(id)
     if (record) return record
-    const { linkId, mirrorTopic: topic } = id
+    throw this.notFound(id)
+  }
+
+  notFound({ linkId, mirrorTopic: topic }: MirrorId): OperationalError {
     const prefixed = this.#desired.mirrorsOf(linkId).find(m => m.sourceTopic === topic && m.mirrorTopic !== topic)
-    throw linkError('MIRROR_NOT_FOUND', { topic, link: this.#linkName(linkId), mirror: prefixed?.mirrorTopic })
+    return linkError('MIRROR_NOT_FOUND', { topic, link: this.#linkName(linkId), mirror: prefixed?.mirrorTopic })
   }
 
   /**

@@ -98,7 +98,8 @@ export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'sta
 function entered(record: MirrorRecord, state: MirrorTopicState, detail: TransitionDetail): MirrorRecord | undefined {
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
-  const { promoteHold: _ended, ...kept } = record
+  const { failover: _planned, stopResult: _found, failoverReport: _reported, ...withoutReport } = record
+  const { promoteHold: _ended, ...kept } = record.stopping ? record : withoutReport
   const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
   const { retryWindow: _closed, ...converted } = { ...kept, convertedMs: timeMs }
   const becomesMirror = isOrdinaryLog(record.state) && !isOrdinaryLog(state)

@@ -81,3 +81,96 @@ test('a promoted mirror is not in the report', async () => {
   equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
   deepEqual(fixture.engine.describeFailover('west').rows, [])
 })
+
+/** The invoices of 300 orders are missing, and a client of this cluster keeps `billing` from being rewound. */
+async function withLostOutput(): Promise<RecoveryFixture> {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  commitAtSource(fixture, 'archive', { 'orders/0': 1005 })
+  fixture.write('orders', 2, { producerId: 77n, transactional: true })
+  await fixture.pass(65)
+  Object.assign(fixture.cluster.groups.get('billing') ?? {}, { hasMembers: true })
+  for (const { logs } of fixture.cluster.topics.values()) for (const log of logs) log.flushedOffset = log.logEndOffset
+  fixture.loseSource()
+  return fixture
+}
+
+const storedRows = (fixture: RecoveryFixture) =>
+  fixture.engine.describeFailover('west').rows.map(({ lags: _, ...row }) => row)
+
+test('a failover that the reconciler finishes warns of lost output', async () => {
+  const fixture = await withLostOutput()
+  fixture.process.failNext('hand over', new Error('no controller'))
+  equal((await fixture.failOver()).errorName, 'MIRROR_BUSY')
+  fixture.process.failNext('hand over', undefined)
+  await fixture.pass(20)
+  const [first] = storedRows(fixture)[1]?.warnings ?? []
+  deepEqual([fixture.offsetOf(), first?.code], [400, 'GROUPS_NEED_RESET'])
+  match(first?.message ?? '', /"billing" to 100 in partition 1/)
+})
+
+test('a client that joins a group while the failover waits is reported', async () => {
+  const fixture = await withLostOutput()
+  fixture.process.failNext('flush', new Error('the disk is busy'))
+  await fixture.failOver()
+  Object.assign(fixture.cluster.groups.get('archive') ?? {}, { hasMembers: true })
+  await fixture.settle()
+  fixture.process.failNext('flush', undefined)
+  match(textsOf((await fixture.failOver()).warnings).join(), /"archive" to 1002 in partition 0/)
+})
+
+test('the stored report names the topics whose failover has not finished', async () => {
+  const fixture = await withLostOutput()
+  const pending = () => storedRows(fixture)[0]?.warnings?.find(({ code }) => code === 'ACTION_PENDING')?.message
+  fixture.process.failNext('append abort marker', new Error('the disk is busy'))
+  await fixture.failOver()
+  match(pending() ?? '', /has not finished for orders/)
+  fixture.process.failNext('append abort marker', undefined)
+  await fixture.pass(20)
+  equal(pending(), undefined)
+})
+
+test('sweep: a failover has the same report after a kill or a failure at any side effect', async () => {
+  const control = await withLostOutput()
+  const before = control.process.effects.length
+  const { lags: _, ...response } = await control.failOver()
+  const effects = control.process.effects.slice(before)
+  const expected = storedRows(control)
+  deepEqual(expected[1], response)
+  const compared = new Set<string>()
+  for (const [at, effect] of effects.entries())
+    for (const fault of ['before', 'after', 'failure'] as const) {
+      const fixture = await withLostOutput()
+      if (fault === 'failure') fixture.process.failOnce(at, new Error('refused'))
+      else fixture.process.planCrash({ at, side: fault })
+      await Promise.all([fixture.failOver().catch(() => {}), fixture.settle().then(() => fixture.pass(20))])
+      if (fault !== 'failure') await fixture.start()
+      await fixture.pass(20)
+      const rows = storedRows(fixture)
+      // The fault has come before the decision to stop.
+      if (rows.length === 0)
+        equal(fixture.engine.describeMirror('west', 'orders').allowedActions.includes('pause'), true)
+      else deepEqual(rows, expected, `${fault} ${at}: ${effect}`)
+      if (rows.length > 0) compared.add(effect)
+      await fixture.engine.stop()
+    }
+  deepEqual(compared, new Set(effects))
+})
+
+test('a check that ends after the stop is unknown in the stored report until it has its result', async () => {
+  const fixture = await RecoveryFixture.start({ 'consumer.offset.sync.enable': 'false' })
+  fixture.source.addTopic('refunds', 1)
+  const responds = Promise.withResolvers<void>()
+  fixture.source.metadataSilence = responds.promise
+  const response = fixture.engine.alterMirrors('west', 'failover', {
+    selection: { pattern: '.*' },
+    validateOnly: false,
+  })
+  await fixture.settle()
+  match(textsOf(storedRows(fixture)[0]?.warnings).join(), /does not respond.*were not listed/)
+  responds.resolve()
+  const [row] = await response
+  match(textsOf(row?.warnings).join(), /^These source topics stay behind: refunds/)
+  deepEqual(storedRows(fixture)[0]?.warnings, row?.warnings)
+})

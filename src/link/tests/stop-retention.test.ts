@@ -80,6 +80,7 @@ for (const joined of [false, true])
     const request = { selection: { names: ['orders'] }, validateOnly: false }
     fixture.process.failNext('hand over', new Error('no controller'))
     match((await fixture.engine.alterMirrors('west', 'failover', request))[0]?.errorMessage ?? '', /not finished/)
+    await fixture.settle()
     fixture.process.failNext('hand over', undefined)
     const [row] = await fixture.engine.alterMirrors('west', 'failover', { ...request, keepRetention: true })
     deepEqual([row?.errorMessage, override()], [null, '-1'])
@@ -90,6 +91,7 @@ test('a repeated failover warns that it is too late to keep the retention of a r
   const request = { selection: { names: ['orders'] }, validateOnly: false }
   fixture.process.failNext('hand over', new Error('no controller'))
   await fixture.engine.alterMirrors('west', 'failover', request)
+  await fixture.settle()
   fixture.process.failNext('hand over', undefined)
   const topic = fixture.cluster.topicNamed('orders')
   ok(topic)

@@ -19,6 +19,7 @@ testHistories('every rule holds in random histories', 'engine', {
     'failovers',
     'recoveredGroups',
     'savedOutputs',
+    'judgedStoredReports',
     'declaredLosses',
     'protectedBystanders',
     'protectedBesideEvents',

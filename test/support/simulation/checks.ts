@@ -20,6 +20,7 @@ import { ProgressWatch } from './progress-checks.ts'
 import type { Promises } from './promises.ts'
 import { publishedDifference } from './published.ts'
 import { convergenceProblems, type MirroredPartition, recordProblems, transactionProblems } from './reader-checks.ts'
+import { judgeResumedFailovers } from './recovery-checks.ts'
 import { missingSchemas, schemaProblems } from './schemas.ts'
 import type { SourceModel } from './source-model.ts'
 import { statusProblems } from './status-checks.ts'
@@ -71,6 +72,7 @@ export class Checks {
   }
 
   async afterStep(): Promise<void> {
+    judgeResumedFailovers(this.#fixture)
     const { cluster, witness } = this.#fixture
     const { stateRecords } = cluster
     for (; this.#read < stateRecords.length; this.#read++) {

@@ -7,6 +7,7 @@
 import { textsOf } from '../../../src/core/vocabulary/warnings.ts'
 import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import type { AlterMirrorRow } from '../../../src/link/api/engine-api.ts'
+import { failoverView } from '../../../src/link/operations/failover/report/stored-report.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
 import { placeText } from '../../../src/link/tasks/groups/plan-group.ts'
 import { isUnrelated, openTransactionsOf } from './consumer-view.ts'
@@ -16,6 +17,15 @@ import type { CommitModel, SourceTopicModel } from './source-model.ts'
 
 /** The last failover request for each topic of a history. */
 const lastRequests = new WeakMap<SimulationFixture, Map<string, { isShared: boolean }>>()
+
+/** The failovers without a complete response. Each function returns true once it has judged the stored report. */
+const unfinished = new WeakMap<SimulationFixture, Set<() => boolean>>()
+
+/** Judges the failovers that the reconciler has finished since the last step. */
+export function judgeResumedFailovers(fixture: SimulationFixture): void {
+  const judges = unfinished.get(fixture) ?? new Set()
+  for (const judge of judges) if (judge()) judges.delete(judge)
+}
 
 /** Call it when the failover is requested. The result takes the response. */
 export function watchRecovery(fixture: SimulationFixture, topics: readonly string[]) {
@@ -37,7 +47,7 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
   const wasMirroring = new Set(
     topics.filter(topic => recordOf(topic)?.state !== 'STOPPED' && !recordOf(topic)?.stopping),
   )
-  return (rows: readonly AlterMirrorRow[]): void => {
+  const judge = (rows: readonly AlterMirrorRow[]): void => {
     const stopped = rows.filter(({ errorCode }) => errorCode === null)
     const records = stopped.flatMap(({ mirrorTopicName }) => recordOf(mirrorTopicName) ?? [])
     if (request.isShared || records.some(({ state }) => state !== 'STOPPED')) return
@@ -52,6 +62,19 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
         else if (record && wasMirroring.has(mirrorTopicName) && isSteady(fixture, group, requestedMs))
           judgeGroup(fixture, { group, record, records: outputs, unmirrored })
     }
+  }
+  const judgeStored = (): boolean => {
+    const accepted = [...wasMirroring].flatMap(topic => recordOf(topic) ?? []).filter(({ failover }) => failover)
+    if (!accepted[0] || accepted.some(({ stopping }) => stopping)) return request.isShared
+    const { rows } = failoverView({ desired: witness.durable }, accepted[0].linkId, () => [])
+    judge(rows.filter(({ mirrorTopicName }) => wasMirroring.has(mirrorTopicName)))
+    if (!request.isShared) fixture.count('judgedStoredReports')
+    return true
+  }
+  unfinished.set(fixture, (unfinished.get(fixture) ?? new Set()).add(judgeStored))
+  return (rows: readonly AlterMirrorRow[]): void => {
+    judge(rows)
+    if (rows.every(({ errorCode }) => errorCode === null)) unfinished.get(fixture)?.delete(judgeStored)
   }
 }
 

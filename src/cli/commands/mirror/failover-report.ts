@@ -20,7 +20,10 @@ const AWAIT_END = 'The failover has not finished. Move the clients only once its
 
 /** A client that joins a group of a set too early keeps the failover from setting its offsets. */
 const lastStep = (rows: readonly AlterRow[], sets: readonly SetOutcome[]): string =>
-  rows.some(isStillRunning) || sets.some(set => set.isUnfinished) ? AWAIT_END : MOVE_CLIENTS
+  rows.some(row => isStillRunning(row) || row.warning_codes?.includes('ACTION_PENDING')) ||
+  sets.some(set => set.isUnfinished)
+    ? AWAIT_END
+    : MOVE_CLIENTS
 
 const detailsCommand = (link: string): string => `lockstep mirror failover-report --link ${link} --details`
 

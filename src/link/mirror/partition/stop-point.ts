@@ -27,16 +27,14 @@ export function stopPointOf(
   const truncation = record.restore?.truncations.find(truncation => truncation.partition === partition)
   const stopOffset = Math.min(end, truncation?.offset ?? of.foreignOffset ?? end)
   const ranges = desired.epochRanges(record.topicId, partition, record.sourceClusterId)
+  const sourceEnd = report?.sourceHighWatermark ?? record.failover?.partitions[partition]?.sourceHighWatermark
   return {
     partition,
     stopOffset,
     lastSourceEpoch: rangesBelow(ranges, stopOffset).at(-1)?.epoch,
     timeMs: clock.nowMs(),
     lastSourceFetchOffset: report?.lastSourceFetchOffset ?? -1,
-    lag:
-      typeof report?.sourceHighWatermark === 'number'
-        ? Math.max(0, report.sourceHighWatermark - stopOffset)
-        : undefined,
+    lag: sourceEnd === undefined ? undefined : Math.max(0, sourceEnd - stopOffset),
     openTransactions: log.openTransactions().length,
     overlappingProducerIds: of.overlappingProducerIds.slice(0, overlapsMax),
     ofSource: false,

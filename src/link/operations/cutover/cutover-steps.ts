@@ -4,9 +4,8 @@ import { withDeadline } from '../../../core/async/time-limit.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
-import { textsOf } from '../../../core/vocabulary/warnings.ts'
+import type { WarningCode } from '../../../core/vocabulary/warning-codes.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
-import { refusalWarnings } from '../../ports/index.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { readingGroups } from '../../tasks/groups/source-groups.ts'
@@ -132,13 +131,20 @@ async function promote(link: DrivenLink, cutover: CutoverRecord, drain: Drain): 
   return `${pending} of ${link.mirrors.length} topics are not writable yet${cause}`
 }
 
+/** The warnings of a stop that the cutover's result repeats. */
+const NEEDS_ACTION: ReadonlySet<WarningCode> = new Set([
+  'CONFIG_NOT_RESTORED',
+  'GROUPS_NOT_SYNCED',
+  'PRODUCERS_AT_RISK',
+  'RECORDS_LOST',
+])
+
 async function complete(link: DrivenLink, cutover: CutoverRecord): Promise<StepResult> {
   const deleted = deletedTopics(link, cutover)
   const warnings = warning('These mirror topics were deleted during the promote', deleted)
-  for (const { mirrorTopic, topicId } of link.mirrors) {
-    const refused = link.destination.fence?.releases.refused(topicId) ?? []
-    warnings.push(...textsOf(refusalWarnings(mirrorTopic, refused)).map(text => `${mirrorTopic}: ${text}`))
-  }
+  for (const { mirrorTopic, stopResult } of link.mirrors)
+    for (const { code, message } of stopResult?.warnings ?? [])
+      if (NEEDS_ACTION.has(code)) warnings.push(`${mirrorTopic}: ${message}`)
   const writableMs = link.mirrors.reduce((last, { stateTimeMs }) => Math.max(last, stateTimeMs), -1)
   // The mirror of these topics was deleted, so their source topic must accept writes again.
   const orphans = cutover.topics.filter(({ mirrorTopic }) => deleted.includes(mirrorTopic))

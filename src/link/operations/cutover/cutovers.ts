@@ -46,7 +46,7 @@ import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { retryWindowWarnings } from '../../views/retry-window-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { type AccessOptions, accessFindings } from '../comparison/read-access.ts'
-import { selectedTopics } from '../mirrors/alter-mirrors.ts'
+import { selectedTopics } from '../mirrors/mirror-request.ts'
 import { promoteUnchecked, withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
   leftBehindWarnings,

@@ -6,12 +6,12 @@ import { listed } from '../../../core/listed.ts'
 import { coded, distinct, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { previewSets, recordedSets } from '../../consistency/cut-report.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import { isInProgress } from '../../state/records/cutover-record.ts'
+import type { FailoverRecord } from '../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
@@ -28,15 +28,20 @@ import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { isInRetryWindow } from '../../views/retry-window-view.ts'
+import { finalReports, previewReports } from '../failover/failover.ts'
+import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
+import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
+import {
+  assertStoppable,
+  type FailoverOptions,
+  type FailoverOutcome,
+  failOverMirror,
+} from '../failover/run/run-failover.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
-import { assertStoppable, type FailoverOptions, failOverMirror, keepsRetention } from '../mirrors/failover-mirror.ts'
-import { syncOffsetsForFailover } from '../stop/final-offset-sync.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
-import { planRecovery } from '../stop/plan-recovery.ts'
-import { reportRecovery } from '../stop/recovery-report.ts'
 import { deletionWarnings, endRetryWindows } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
-import { readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
+import { keepsRetention, readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
 type Context = StopContext &
   Pick<
@@ -91,15 +96,7 @@ export async function deleteLink(
     const retried = context.desired
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
-    const running = context.desired.mirrorsOf(link.linkId).filter(mirror => mirror.state !== 'STOPPED')
-    const { warningsOf } = await recoveryOf(context, link.linkId, { running, isPreview: true })
-    const refusals = await warningsByTopic(running, async mirror => {
-      const { blocker, warnings } = await previewRelease(context.destination, mirror)
-      return warningsOf(mirror, {
-        ...NO_RESULT,
-        warnings: blocker === undefined ? warnings : coded('WRITES_REFUSED', blocker),
-      })
-    })
+    const refusals = await failOverAll(context, link.linkId, { isPreview: true })
     return {
       failedOver: open,
       warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))],
@@ -187,13 +184,8 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     .filter(creation => creation.linkId === linkId)
     .toArray())
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
-  const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
-  const { recovery, warningsOf } = await recoveryOf(context, linkId, { running, isPreview: false })
-  const options = { alone: true, phases: new Phases(context.clock), recovery }
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
-  const ofStops = await warningsByTopic(running, async mirror =>
-    warningsOf(mirror, await ensureStopped(context, { linkId, mirrorTopic: mirror.mirrorTopic }, options)),
-  )
+  const ofStops = await failOverAll(context, linkId, { isPreview: false })
   const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
@@ -211,26 +203,36 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
 
 const NO_RESULT: ActionResult = { partitions: [], openTransactions: 0 }
 
-/** The recovery point of the deletion's failover. `warningsOf` adds what it means for a mirror's groups. */
-async function recoveryOf(
+/** Fails over the mirrors that have not stopped, and resolves to the warnings of the report. */
+async function failOverAll(
   context: Context,
   linkId: LinkRecord['linkId'],
-  { running, isPreview }: { readonly running: readonly MirrorRecord[]; readonly isPreview: boolean },
-): Promise<
-  Pick<FailoverOptions, 'recovery'> & { warningsOf(of: MirrorRecord, result: ActionResult): readonly Warning[] }
-> {
+  { isPreview }: { readonly isPreview: boolean },
+): Promise<Warning[]> {
+  const link = context.desired.link(linkId)
+  if (!link) return []
+  const running = context.desired.mirrorsOf(linkId).filter(mirror => mirror.state !== 'STOPPED')
   const topics = running.map(({ mirrorTopic }) => mirrorTopic)
-  const plan = await planRecovery(context, linkId, { topics, previews: isPreview ? new Map() : undefined })
-  const sets = isPreview ? await previewSets(context, linkId, { topics }) : recordedSets(context, linkId)
-  const report = plan && (await reportRecovery(context, linkId, plan, sets.groupsOfCut))
-  return {
-    recovery: plan?.choice,
-    warningsOf({ mirrorTopic: mirrorTopicName }, result) {
-      const row = { ...result, mirrorTopicName, errorCode: null, errorMessage: null, lags: [] }
-      const reported = sets.report(report?.(row) ?? row)
-      return [...(reported.warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(reported))]
-    },
+  const plan = await planFailoverOfLink(context, link, { topics, previews: isPreview ? new Map() : undefined })
+  const phases = new Phases(context.clock)
+  const preview = async (mirror: MirrorRecord): Promise<[string, ActionResult]> => {
+    const { blocker, warnings } = await previewRelease(context.destination, mirror)
+    return [
+      mirror.mirrorTopic,
+      { ...NO_RESULT, warnings: blocker === undefined ? warnings : coded('WRITES_REFUSED', blocker) },
+    ]
   }
+  const stop = async ([mirrorTopic, own]: [string, FailoverRecord]): Promise<[string, FailoverOutcome]> => [
+    mirrorTopic,
+    await ensureStopped(context, { linkId, mirrorTopic }, { alone: true, phases, plan: own }),
+  ]
+  const reports = isPreview
+    ? await previewReports(context, { linkId, plan, stops: new Map(await mapAll(running, preview)) })
+    : finalReports(context, new Map(await mapAll([...plan.mirrors], stop)))
+  return await warningsByTopic(running, async ({ mirrorTopic }) => {
+    const report = reports.get(mirrorTopic) ?? NO_RESULT
+    return [...(report.warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(report))]
+  })
 }
 
 function splitWarning({
@@ -246,13 +248,13 @@ function splitWarning({
 }
 
 /** Also succeeds if another request has stopped the mirror, or its topic was deleted. */
-async function ensureStopped(context: Context, id: MirrorId, options: FailoverOptions): Promise<ActionResult> {
+async function ensureStopped(context: Context, id: MirrorId, options: FailoverOptions): Promise<FailoverOutcome> {
   try {
     return await failOverMirror(context, id, options)
   } catch (error) {
     const record = context.desired.mirror(id.linkId, id.mirrorTopic)
     if (record !== undefined && record.state !== 'STOPPED') throw error
-    return NO_RESULT
+    return record?.failover ? { kind: 'stopped', record } : { kind: 'cancelled', result: NO_RESULT }
   }
 }
 

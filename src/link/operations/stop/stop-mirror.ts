@@ -6,34 +6,29 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { firstLosses } from '../../../core/vocabulary/lost-range.ts'
-import { coded, distinct, textsOf, type Warning } from '../../../core/vocabulary/warnings.ts'
+import { coded, distinct, textsOf } from '../../../core/vocabulary/warnings.ts'
 import { SETS_KEY } from '../../config/consistency-configs.ts'
 import { consistencyOf, cutWarnings } from '../../consistency/cut-report.ts'
 import { commitsOfStop, dropBeyondCut, setGroupsToCut } from '../../consistency/end-at-cut.ts'
-import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
-import { stopPointOf } from '../../mirror/partition/stop-point.ts'
-import { type FinalLog, isAmong, NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
+import { NotLinkCoordinator, type StopPhase } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { adoptRestored } from '../../state/abilities.ts'
 import { isReleased, RELEASED_WARNING } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
+import { type FailoverRecord, storable } from '../../state/records/failover-record.ts'
 import {
-  disturbedPartitions,
   forwardingKeyOf,
   type HandOverRecord,
   type MirrorRecord,
-  type RecoveryChoice,
   type StopPointRecord,
 } from '../../state/records/mirror-record.ts'
 import { keptDenyWarnings, keptFenceAcls } from '../../tasks/acls/fence-acls.ts'
 import { pointText } from '../../tasks/recovery/round-list.ts'
-import { partitionReportOf } from '../../views/lag-view.ts'
-import { retryWindowNotice } from '../../views/retry-window-view.ts'
 import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { passEndMarkers } from './end-markers.ts'
 import { partitionsToKeep } from './retry-window.ts'
-import { splitWritersOf } from './split-transactions.ts'
-import { protectRetention, retentionAtRisk, unprotectedWarnings } from './stop-retention.ts'
+import { recordStopPoints } from './stop-points.ts'
+import { protectRetention, recheckRetention, retentionAtRisk, unprotectedWarnings } from './stop-retention.ts'
 
 export type StopContext = Pick<
   OperationContext,
@@ -53,37 +48,30 @@ export type StopContext = Pick<
   | 'undisturbed'
 >
 
-export interface StopReport {
-  readonly record: MirrorRecord
-  /** The log end offsets after the handover's markers, by partition. */
-  readonly endOffsets: readonly number[]
-  readonly warnings: readonly Warning[]
-  readonly retentionBytesAtRisk?: number
-}
+/** Runs once the groups are set, and resolves to the failover's facts, which are recorded with the handover. */
+export type StopObserver = (record: MirrorRecord) => Promise<FailoverRecord | undefined>
 
 type TopicMirrorId = Required<MirrorId>
-type PreparedHandOver = Omit<HandOverRecord, 'warnings'> & { readonly warnings: readonly Warning[] }
 
 /** Runs the steps from `stopping` (durable) to STOPPED (durable). All mirrors of the set belong to one link. */
-export async function stopMirror(context: StopContext, mirror: MirrorId, phase: StopPhase): Promise<StopReport> {
+export async function stopMirror(
+  context: StopContext,
+  mirror: MirrorId,
+  phase: StopPhase,
+  observe: StopObserver,
+): Promise<MirrorRecord> {
   const id = { ...mirror, topicId: context.changes.current(mirror).topicId }
   const { topicId } = id
   if (context.changes.current(id).stopping?.handOver) await withdrawLostHandOver(context, id)
   const begun = context.changes.current(id).stopping
-  // This is known only until the handover is recorded.
-  const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
   // Never repeat the preparation once the handover is recorded: clients may have written to the log since.
-  const handOver = begun?.handOver
-    ? { ...begun.handOver, warnings: coded('RECORDED_EARLIER', ...begun.handOver.warnings) }
-    : await prepareHandOver(context, id, phase)
-  // A repeated request may have asked for this only after the preparation.
-  if (begun?.handOver && begun.keepsRetention) await protectRetention(context, context.changes.current(id))
-  await phase.barrier()
-  // The nodes may no longer have the logs after the release.
-  const retention = wasReleased
-    ? { retentionBytesAtRisk: 0 }
-    : await retentionAtRisk(context, context.changes.current(id))
+  const handOver = begun?.handOver ?? (await prepareHandOver(context, id, phase, observe))
+  const { stopResult: prepared } = context.changes.current(id)
+  const retentionBytesAtRisk = begun?.handOver
+    ? await recheckRetention(context, context.changes.current(id))
+    : prepared?.retentionBytesAtRisk
 
+  await phase.barrier()
   const keptPartitions = await partitionsToKeep(context, context.changes.current(id))
 
   await phase.begin('release')
@@ -100,7 +88,8 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
   const denied = keptDenyWarnings(context.desired, context.destination.fence, context.changes.current(id))
   const unprotected =
     begun?.handOver && begun.keepsRetention ? unprotectedWarnings(context, context.changes.current(id)) : []
-  const warnings = distinct([...handOver.warnings, ...unprotected, ...noticed, ...coded('WRITES_REFUSED', ...denied)])
+  const earlier = prepared?.warnings ?? coded('RECORDED_EARLIER', ...handOver.warnings)
+  const warnings = distinct([...earlier, ...unprotected, ...noticed, ...coded('WRITES_REFUSED', ...denied)])
   const point = stopping?.recovery?.rewinds ? ` with the recovery point of ${pointText(stopping.recovery.pointMs)}` : ''
   const suffix = warnings.length === 0 ? '' : `; ${textsOf(warnings).join('; ')}`
   const record = await context.changes.transition(
@@ -109,12 +98,15 @@ export async function stopMirror(context: StopContext, mirror: MirrorId, phase: 
       event: action === 'promote' ? 'caughtUp' : 'failover',
       reason: `stopped by ${reversal && action === 'promote' ? 'reverse' : action}${point}${overlaps(stopPoints)}${suffix}`,
     },
-    stopped => (retryWindow ? { ...stopped, retryWindow } : stopped),
+    stopped => ({
+      ...stopped,
+      stopResult: { endOffsets, warnings, retentionBytesAtRisk },
+      ...(retryWindow && { retryWindow }),
+    }),
   )
   if (!record) throw new TypeError('a stop leads to STOPPED')
   context.logger.info('mirror topic stopped', { topic: id.mirrorTopic, stopPoints: record.stopPoints.length })
-  const notice = coded('RETRY_WINDOW', retryWindow && retryWindowNotice(context.desired, id.linkId, [id.mirrorTopic]))
-  return { record, endOffsets, warnings: [...warnings, ...notice], ...retention }
+  return record
 }
 
 /**
@@ -141,7 +133,12 @@ async function withdrawLostHandOver(context: StopContext, id: TopicMirrorId): Pr
 }
 
 /** Runs the steps that need the log to be fenced, then durably records the handover so that they never run again. */
-async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: StopPhase): Promise<PreparedHandOver> {
+async function prepareHandOver(
+  context: StopContext,
+  id: TopicMirrorId,
+  phase: StopPhase,
+  observe: StopObserver,
+): Promise<HandOverRecord> {
   const { topicId } = id
   await phase.begin('stop fetching')
   await context.runtime(id.linkId)?.stopFetching(id.mirrorTopic)
@@ -203,6 +200,11 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   await phase.begin('keep retention')
   await protectRetention(context, context.changes.current(id))
 
+  await phase.barrier()
+  // The nodes may no longer have the logs after the release.
+  const { retentionBytesAtRisk } = await retentionAtRisk(context, context.changes.current(id))
+  const observed = await observe(context.changes.current(id))
+
   await phase.begin('record the handover')
   // The release restores the configs before it deletes the ACLs. After a crash, only this record therefore shows
   // whether the ACLs of a topic without the fence's configs are its users'.
@@ -210,10 +212,14 @@ async function prepareHandOver(context: StopContext, id: TopicMirrorId, phase: S
   if (wasReleased) warnings.push(...coded('ALREADY_RELEASED', RELEASED_WARNING))
   const kept = wasReleased && ({ operatorAcls: ['allow', 'deny'] } as const)
   const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings: textsOf(warnings) }
+  const found = {
+    stopResult: { endOffsets, warnings, retentionBytesAtRisk },
+    ...(observed && { failover: storable(observed) }),
+  }
   await context.changes.update(id, now =>
-    now.stopping ? { ...now, ...kept, stopping: { ...now.stopping, handOver } } : now,
+    now.stopping ? { ...now, ...kept, ...found, stopping: { ...now.stopping, handOver } } : now,
   )
-  return { ...handOver, warnings }
+  return handOver
 }
 
 /** What the stop has given up because the Kafka brokers had lost records. */
@@ -256,53 +262,4 @@ async function stopOtherNodes({ nodes, admin, logger }: StopContext, id: TopicMi
 function overlaps(stopPoints: readonly StopPointRecord[]): string {
   const ids = [...new Set(stopPoints.flatMap(({ overlappingProducerIds }) => overlappingProducerIds))]
   return ids.length === 0 ? '' : `; producers on both clusters may use the same id (${ids.slice(0, 20).join(', ')})`
-}
-
-/**
- * Stop points recorded before a crash are kept. Nothing was mirrored since, but the log may have gained markers. Only a
- * log that has gone back to the Kafka brokers gets a new one.
- */
-async function recordStopPoints(context: StopContext, id: MirrorId, logs: readonly FinalLog[]): Promise<void> {
-  const current = context.changes.current(id)
-  const { action, recovery } = current.stopping ?? {}
-  const committed = commitsOfStop(context, current)
-  const points = await stopPointsOf(
-    context,
-    current,
-    logs,
-    action === 'failover' && !committed ? { recovery } : undefined,
-  )
-  const stopPoints = points.map((point, index) => {
-    const aborted = committed && logs[index]?.log.openTransactions().filter(open => !isAmong(committed, open))
-    return aborted ? { ...point, openTransactions: aborted.length } : point
-  })
-  await context.changes.update(id, record => {
-    if (record.stopPoints.length === 0) return { ...record, stopPoints }
-    const lowered = record.stopPoints.map(
-      kept => stopPoints.find(now => now.partition === kept.partition && now.stopOffset < kept.stopOffset) ?? kept,
-    )
-    return lowered.every(point => record.stopPoints.includes(point)) ? record : { ...record, stopPoints: lowered }
-  })
-}
-
-/** What a stop at this moment would record, in the order of `logs`. */
-export function stopPointsOf(
-  context: StopContext,
-  record: MirrorRecord,
-  logs: readonly FinalLog[],
-  failover?: { readonly recovery: RecoveryChoice | undefined; readonly isPreview?: boolean },
-): Promise<StopPointRecord[]> {
-  const disturbed = new Set(disturbedPartitions(record))
-  return mapAll(logs, async final => {
-    // A failed read must not block a failover. The stop offset is then too high, which a restore detects by CRC.
-    const foreignOffset = disturbed.has(final.partition)
-      ? await firstForeignOffset(context.desired, record, final).catch(() => undefined)
-      : undefined
-    const report = partitionReportOf(context, record, final.partition, { withWriters: failover !== undefined })
-    const point = stopPointOf(context, record, { ...final, foreignOffset, report })
-    if (!failover) return point
-    const of = { log: final.log, report, pointMs: failover.recovery?.pointMs, partitions: logs.length }
-    // In a dry run, the mirror has gone on since another node listed its writers.
-    return { ...point, ...splitWritersOf({ ...of, stopOffset: failover.isPreview ? 0 : point.stopOffset }) }
-  })
 }

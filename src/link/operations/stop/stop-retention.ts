@@ -3,14 +3,17 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
+import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import { RETENTION_KEYS, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { coded, type Warning, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import { LinkConfigs } from '../../config/link-configs.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
@@ -73,6 +76,20 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
     if (isUnknown || (config && !isUnlimited)) overrides.set(key, '-1')
   }
   if (overrides.size > 0) await topicConfigs.raiseRetention(record, overrides)
+}
+
+/** For a stop that continues after its handover was recorded. Resolves to the bytes at risk. */
+export async function recheckRetention(
+  context: Context & Pick<OperationContext, 'changes'>,
+  record: MirrorRecord,
+): Promise<number | undefined> {
+  const keeps = record.stopping?.keepsRetention
+  // A repeated request may have asked for this only after the preparation.
+  if (keeps) await protectRetention(context, record)
+  const before = record.stopResult?.retentionBytesAtRisk
+  const { retentionBytesAtRisk: now = before } = await retentionAtRisk(context, context.changes.current(record))
+  // If an earlier attempt has released the topic, retention may have deleted the data already.
+  return keeps || now === undefined ? now : Math.max(now, before ?? 0)
 }
 
 /** For a repeated stop. If an earlier attempt has released the topic, the fence no longer changes its configs. */
@@ -139,4 +156,13 @@ export async function withRetentionAtRisk(
   const risk = await retentionAtRisk(context, record)
   if (risk.retentionBytesAtRisk !== undefined) return { ...result, ...risk }
   return unknown('no available Lockstep node leads one of its partitions, or can read all of it')
+}
+
+export const keepsRetention = (
+  { desired }: Pick<OperationContext, 'desired'>,
+  { linkId }: Pick<MirrorId, 'linkId'>,
+  { keepRetention }: MirrorActionOptions<'failover'>,
+): boolean => {
+  const link = desired.link(linkId)
+  return keepRetention ?? (link ? new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover') : false)
 }

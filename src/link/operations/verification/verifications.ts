@@ -4,7 +4,7 @@ import { randomUuid, type Uuid } from '../../../core/uuid.ts'
 import { linkError } from '../../api/errors.ts'
 import type { VerificationsApi, VerificationView, VerifyRequest } from '../../api/verification-api.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
-import { selectedTopics } from '../mirrors/alter-mirrors.ts'
+import { selectedTopics } from '../mirrors/mirror-request.ts'
 import { Verification } from './verification.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'topicConfigs' | 'clock' | 'random' | 'runtime'>

@@ -1,6 +1,8 @@
-/** What a failover has reported of one topic, apart from its stop points. It is a field of the mirror's record. */
+/** The report of one topic as release 0.5.0 stored it after a failover. It is only read. */
+
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import { array, bool, int32, list, string, struct } from '../../../kafka/protocol/schema/field.ts'
-import { optional, optionalLong, optionalString } from './stored-fields.ts'
+import { optional, optionalLong, optionalString, storedWarnings } from './stored-fields.ts'
 
 export interface FailoverReportRecord {
   /** The mirror's state epoch at the stop. The report does not describe a later stop. */
@@ -20,8 +22,7 @@ export interface FailoverReportRecord {
   readonly retentionBytesAtRisk: number | undefined
   /** False if more producers may have split transactions than the stop points list. */
   readonly hasAllWriters: boolean
-  /** A code is text, because a later release can have more of them. */
-  readonly warnings: readonly { readonly code: string; readonly message: string }[]
+  readonly warnings: readonly Warning[]
 }
 
 export const failoverReportFields = struct({
@@ -40,5 +41,5 @@ export const failoverReportFields = struct({
   offsetSyncMs: optionalLong(),
   retentionBytesAtRisk: optionalLong(),
   hasAllWriters: bool(),
-  warnings: array(struct({ code: string(), message: string() })),
+  warnings: storedWarnings(),
 })

@@ -5,6 +5,7 @@ import { array, bool, float64, int32, int64, list, string, struct, uuid } from '
 import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import { cutEndingFields } from './cut-record.ts'
+import { failoverFields, recoveryChoiceFields, splitWriterFields } from './failover-record.ts'
 import { failoverReportFields } from './failover-report-record.ts'
 import type { MirrorRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
@@ -16,6 +17,7 @@ import {
   optionalInt32,
   optionalLong,
   optionalString,
+  storedWarnings,
   stringMap,
 } from './stored-fields.ts'
 
@@ -54,16 +56,7 @@ const table = message({
         openTransactions: int32(),
         overlappingProducerIds: list(int64, { versions: '2+' }),
         ofSource: bool({ tag: 0 }),
-        splitWriters: array(
-          struct({
-            producerId: int64(),
-            lastOffset: float64(),
-            abortedOffset: float64(),
-            firstOffset: optionalLong({ tag: 0 }),
-            transactionalId: optionalString({ tag: 1 }),
-          }),
-          { tag: 1 },
-        ),
+        splitWriters: array(splitWriterFields, { tag: 1 }),
         hasUnknownWriters: bool({ tag: 2 }),
       }),
     ),
@@ -115,12 +108,17 @@ const table = message({
     promoteHold: optional(struct({ isHeld: bool(), sinceMs: float64() }), { tag: 2 }),
     retryWindow: optional(struct({ plan: string(), sinceMs: float64() }), { tag: 3 }),
     convertedMs: list(int64, { tag: 4 }),
-    recovery: optional(struct({ pointMs: float64(), rewinds: bool() }), { tag: 5 }),
+    recovery: optional(recoveryChoiceFields, { tag: 5 }),
     failoverReport: optional(failoverReportFields, { tag: 6 }),
     rebatchedEnds: list(float64, { tag: 7 }),
     serial: optionalLong({ tag: 8 }),
     cutEnding: optional(cutEndingFields, { tag: 9 }),
     copiedRetention: optional(struct({ configs: array(struct({ key: string(), value: string() })) }), { tag: 10 }),
+    stopResult: optional(
+      struct({ endOffsets: longs(), warnings: storedWarnings(), retentionBytesAtRisk: optionalLong() }),
+      { tag: 11 },
+    ),
+    failover: optional(failoverFields, { tag: 12 }),
   },
 })
 
@@ -159,6 +157,8 @@ export function decodeMirrorRecord(
     copiedRetention,
     reversal,
     failoverReport,
+    failover,
+    stopResult,
     rebatchedEnds,
     serial,
     cutEnding,
@@ -194,6 +194,8 @@ export function decodeMirrorRecord(
     ...(knownAcls.length > 0 && { operatorAcls: knownAcls }),
     ...(promoteHold && { promoteHold }),
     ...(retryWindow && { retryWindow }),
+    ...(failover && { failover }),
+    ...(stopResult && { stopResult }),
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
     ...(cutEnding && { cutEnding }),

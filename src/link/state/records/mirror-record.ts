@@ -1,9 +1,11 @@
 /** The record of one mirror topic in `__lockstep_state`: its state, and all that must survive a coordinator change. */
 
 import type { Uuid } from '../../../core/uuid.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import type { MirrorState } from '../../api/engine-api.ts'
 import type { FenceAcl } from '../../ports/index.ts'
 import type { CutEnding } from './cut-record.ts'
+import type { FailoverRecord, RecoveryChoice, SplitWriter } from './failover-record.ts'
 import type { FailoverReportRecord } from './failover-report-record.ts'
 
 /** A partition that does not follow its source any more, and why. */
@@ -41,22 +43,6 @@ export interface StopPointRecord {
   readonly hasUnknownWriters?: true
 }
 
-/** A transactional producer in one partition. An offset is -1 if it is unknown, or no transaction was open. */
-export interface SplitWriter {
-  readonly producerId: bigint
-  readonly lastOffset: number
-  readonly abortedOffset: number
-  /** Its transactions below this offset are whole. Undefined if that is unknown. */
-  readonly firstOffset?: number | undefined
-  readonly transactionalId?: string | undefined
-}
-
-/** The recovery point of the topics of a failover, and whether their groups return to it. */
-export interface RecoveryChoice {
-  readonly pointMs: number
-  readonly rewinds: boolean
-}
-
 /** One entry of the history, newest last. */
 export interface StateChange {
   readonly state: MirrorState
@@ -91,8 +77,16 @@ export interface HandOverRecord {
   readonly plan: string
   /** The log end offsets after the handover's markers, by partition. */
   readonly endOffsets: readonly number[]
-  /** The warnings of the steps before the handover. */
+  /** The texts of `StopResult.warnings`, which are all that a node before release 0.6.0 reads or writes. */
   readonly warnings: readonly string[]
+}
+
+/** What the steps of a stop have found. */
+export interface StopResult {
+  /** The log end offsets after the handover's markers, by partition. */
+  readonly endOffsets: readonly number[]
+  readonly warnings: readonly Warning[]
+  readonly retentionBytesAtRisk: number | undefined
 }
 
 /** Where a restore truncates one partition. It is decided while the topic is fenced. */
@@ -231,6 +225,10 @@ export interface MirrorRecord {
    * records; index = partition.
    */
   readonly rebatchedEnds?: readonly number[]
+  /** Present from the acceptance of a failover until the stopped topic changes its state again. */
+  readonly failover?: FailoverRecord
+  /** Present from the handover until the stopped topic changes its state again. Releases before 0.6.0 store none. */
+  readonly stopResult?: StopResult
   readonly failoverReport?: FailoverReportRecord
   /** Of the last failover, if the mirror belonged to a consistency set. */
   readonly cutEnding?: CutEnding | undefined

@@ -1,4 +1,7 @@
 /** Fields of Lockstep's own records that convert between their stored form and the type that the engine uses. */
+
+import { type WarningCode, warningRowOf } from '../../../core/vocabulary/warning-codes.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import {
   array,
   converted,
@@ -64,6 +67,25 @@ export const stringMap = (options: Options = {}): Stored<ReadonlyMap<string, str
     array(struct({ key: string(), value: string() }), options),
     entries => new Map(entries.map(({ key, value }) => [key, value])),
     (map: ReadonlyMap<string, string>) => [...map].map(([key, value]) => ({ key, value })),
+  )
+
+/** A string field holds 32,767 bytes, and a character takes at most three. */
+const MESSAGE_LENGTH_MAX = 10_000
+
+/** A code of a later release is read as RECORDED_EARLIER. */
+export const storedWarnings = (): Stored<readonly Warning[]> =>
+  converted(
+    array(struct({ code: string(), message: string() })),
+    all =>
+      all.map(({ code, message }) => ({
+        code: warningRowOf(code) ? (code as WarningCode) : 'RECORDED_EARLIER',
+        message,
+      })),
+    (all: readonly Warning[]) =>
+      all.map(({ code, message }) => ({
+        code,
+        message: message.length > MESSAGE_LENGTH_MAX ? `${message.slice(0, MESSAGE_LENGTH_MAX)}…` : message,
+      })),
   )
 
 /** Throws RangeError for a name of a newer release. */

@@ -1,11 +1,11 @@
-/** What a promote or failover reports of the link's schemas. */
+/** What a promote reports of the link's schemas. */
 
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coded, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import type { RowReport } from './mirror-positions.ts'
+import type { RowReport } from '../stop/mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>
 
@@ -13,25 +13,6 @@ type Context = Pick<OperationContext, 'desired' | 'runtime' | 'clock'>
 const PREVIEW_MS = 5000
 
 const withNotes = (row: AlterMirrorRow, ...texts: string[]): AlterMirrorRow => warned(row, coded('SCHEMAS', ...texts))
-
-/** Reads only memory, so that a failover waits for no registry. Call it before the mirrors stop. */
-export function schemasAtFailover({ desired, runtime, clock }: Context, linkId: Uuid): RowReport {
-  const schemas = runtime(linkId)?.schemas
-  if (!schemas?.isEnabled) return row => row
-  const { status } = schemas
-  const { ageMs } = status.view(clock.nowMs())
-  const age =
-    ageMs === null
-      ? 'No complete schema sync is known, so records may have schemas that the destination registry lacks.'
-      : `The last complete schema sync began ${Math.ceil(ageMs / 1000)} s ago. ` +
-        'Records with a newer schema may be unreadable.'
-  return row => {
-    const mirror = desired.mirror(linkId, row.mirrorTopicName)
-    if (!mirror || row.errorCode !== null) return row
-    const blocker = status.blockerOf(mirror.sourceTopic)
-    return { ...withNotes(row, age, ...(blocker ? [`Schema sync: ${blocker.message}`] : [])), schemaSyncAgeMs: ageMs }
-  }
-}
 
 /** A dry run first runs the periodic round, which changes no mirror. */
 export async function schemasAtPromote(

@@ -1,7 +1,7 @@
 /** Estimates what a group has processed at the source after the last commit that the link has read. Pure. */
-import type { SyncedOffset } from './plan-recovery.ts'
+import type { SyncedOffset } from '../plan/plan-recovery.ts'
 
-export interface SourceEnd {
+interface SourceEnd {
   readonly offset: number
   readonly timeMs: number
 }

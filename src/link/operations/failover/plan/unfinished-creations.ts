@@ -3,15 +3,13 @@
  * mirror that appears later would refuse the producers that have moved.
  */
 
-import { within } from '../../../core/async/time-limit.ts'
-import { listed } from '../../../core/listed.ts'
-import type { Uuid } from '../../../core/uuid.ts'
-import { coded, warned } from '../../../core/vocabulary/warnings.ts'
-import type { AlterMirrorRow, MirrorSelection } from '../../api/engine-api.ts'
-import { linkError } from '../../api/errors.ts'
-import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
-import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
-import { matcherOf } from './topics-left-behind.ts'
+import { within } from '../../../../core/async/time-limit.ts'
+import type { Uuid } from '../../../../core/uuid.ts'
+import type { AlterMirrorRow, MirrorSelection } from '../../../api/engine-api.ts'
+import { linkError } from '../../../api/errors.ts'
+import { type OperationContext, topicNameQueue } from '../../../runtime/operation-context.ts'
+import type { MirrorCreationRecord } from '../../../state/records/mirror-creation-record.ts'
+import { matcherOf } from '../../mirrors/topics-left-behind.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'operations' | 'clock' | 'throttledCreations'>
 
@@ -24,19 +22,26 @@ const CANCELLED =
   'The failover has cancelled its creation, which waited for a quota. Create the topic if clients need it.'
 const MAY_RETURN = ' While the source responds, auto-creation mirrors the topic again unless a filter excludes it.'
 
+export function selectedCreations(
+  { desired }: Context,
+  linkId: Uuid,
+  selection: MirrorSelection,
+): MirrorCreationRecord[] {
+  const isSelected = matcherOf(selection)
+  // A topic that a recopy replaces keeps its mirror record, which refuses the failover.
+  return [...desired.creations()].filter(
+    creation => creation.linkId === linkId && !creation.replaces && isSelected(creation.mirrorTopic),
+  )
+}
+
 /** Cancels the creations that wait for a quota. Resolves to a refused row for every unfinished one, and never rejects. */
 export function cancelCreations(
   context: Context,
   linkId: Uuid,
   { selection, validateOnly }: { readonly selection: MirrorSelection; readonly validateOnly: boolean },
 ): Promise<AlterMirrorRow[]> {
-  const isSelected = matcherOf(selection)
-  const selected = context.desired
-    .creations()
-    // A topic that a recopy replaces keeps its mirror record, which refuses the failover.
-    .filter(creation => creation.linkId === linkId && !creation.replaces && isSelected(creation.mirrorTopic))
   return Promise.all(
-    selected.map(async creation => {
+    selectedCreations(context, linkId, selection).map(async creation => {
       const { mirrorTopic: topic } = creation
       const error = linkError('MIRROR_NOT_CREATED', { topic, outcome: await cancel(context, creation, validateOnly) })
       const refusal = { errorCode: error.row.restCode, errorName: error.code, errorMessage: error.message }
@@ -63,21 +68,10 @@ async function cancel(
   return (await within(isWithdrawn, clock, CANCELLATION_MS).catch(() => false)) ? CANCELLED + caveat : CONTINUES
 }
 
-/** Adds the rows of `cancelCreations`. The stored report has only accepted rows, so the first one names the topics too. */
+/** Adds the rows of `cancelCreations`, except those of mirrors that were created in time for the failover. */
 export function withCreations(rows: readonly AlterMirrorRow[], creations: readonly AlterMirrorRow[]): AlterMirrorRow[] {
   const accepted = new Set(rows.flatMap(row => (row.errorCode === null ? row.mirrorTopicName : [])))
   const added = creations.filter(row => !accepted.has(row.mirrorTopicName))
-  if (added.length === 0) return [...rows]
   const names = new Set(added.map(row => row.mirrorTopicName))
-  const warning = coded(
-    'TOPICS_LEFT_BEHIND',
-    `The failover leaves out topics that had no mirror yet: ${listed([...names])}.`,
-  )
-  const [first] = accepted
-  return [
-    ...rows
-      .filter(row => !names.has(row.mirrorTopicName))
-      .map(row => (row.mirrorTopicName === first ? warned(row, warning) : row)),
-    ...added,
-  ]
+  return [...rows.filter(row => !names.has(row.mirrorTopicName)), ...added]
 }
