@@ -2,7 +2,7 @@
 
 import { healthReasons } from '../../src/core/vocabulary/health-reasons.ts'
 import { warningCodes } from '../../src/core/vocabulary/warning-codes.ts'
-import { type IncidentKind, incidentKinds } from '../../src/link/mirror/partition/partition-metrics.ts'
+import { type IncidentKind, incidentKinds } from '../../src/link/state/records/mirror-history.ts'
 import { code, type Page, table } from './markdown.ts'
 
 const SEE_FAILURES = 'See [failed mirrors](troubleshooting.md#failed-mirrors).'

@@ -3,7 +3,7 @@
 import {
   allowedActions,
   followsSource,
-  holdsMirrorLog,
+  hasMirrorLog,
   isWritable,
   type MirrorTopicEvent,
   type MirrorTopicState,
@@ -77,7 +77,7 @@ export function mirrorStatesPage(): Page {
           code(state),
           yesNo(isWritable(state)),
           yesNo(followsSource(state)),
-          yesNo(holdsMirrorLog(state)),
+          yesNo(hasMirrorLog(state)),
           state === 'none' ? '' : allowedActions(state).map(code).join(', '),
         ]),
       ),

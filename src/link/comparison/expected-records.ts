@@ -4,7 +4,6 @@ import { retentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import type { Destination } from '../ports/index.ts'
 import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { isOrdinaryLog } from '../state/records/mirror-topic-state.ts'
 
 /** A retention that may have deleted records of the mirror which the source still has. */
 export interface OwnRetention {
@@ -27,10 +26,9 @@ export function ownRetentionOf(
   { destination, topicConfigs, clock }: RetentionParts,
   record: MirrorRecord,
 ): OwnRetention | undefined {
-  const { topicId, state, history, convertedMs } = record
-  // Releases before 0.4.0 show that only in the history.
-  const wasOrdinary =
-    state !== 'STOPPED' && (convertedMs !== undefined || history.some(entry => isOrdinaryLog(entry.state)))
+  const { topicId, state, milestones, convertedMs } = record
+  // Releases before 0.4.0 did not store the time.
+  const wasOrdinary = state !== 'STOPPED' && (convertedMs !== undefined || milestones.wasConverted)
   if (topicConfigs.retentionOf(record).keepsSourceRecords && !wasOrdinary) return undefined
   const policy = topicConfigs.of(topicId, 'cleanup.policy')?.value
   if (state !== 'STOPPED' && policy?.includes('delete') === false) return undefined
@@ -40,7 +38,3 @@ export function ownRetentionOf(
   const isByAge = destination.appender.comparison === 'record' && state !== 'STOPPED'
   return { oldestKeptMs, retentionBytes: isByAge ? -1 : retentionBytes }
 }
-
-/** True if the topic holds its source's log, and no retention of the destination's brokers has applied to it since. */
-export const isComparable = ({ state, stopping }: MirrorRecord): boolean =>
-  stopping === undefined && state !== 'STOPPED' && !isOrdinaryLog(state)

@@ -4,6 +4,7 @@ import { sleep } from '../../core/async/clock.ts'
 import type { ReadableLog } from '../ports/index.ts'
 import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
+import { phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { cutStateRecord } from '../state/records/record-codec.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -72,8 +73,7 @@ export async function decideCut(
 /** Completes the error of a stop that the cut may be blocking. */
 export function cutRemedy({ desired }: DecisionParts, record: MirrorRecord): string {
   const { phase } = cutOfMirror(desired, record) ?? {}
-  const isWaiting =
-    (phase === 'cut' || phase === 'ended') && record.stopping?.action === 'failover' && !record.stopping.handOver
+  const isWaiting = (phase === 'cut' || phase === 'ended') && phaseOf(record) === 'failingOver'
   return isWaiting ? `. If this lasts, give up the consistent cut: repeat the failover with ${FALLBACK_OPTION}` : ''
 }
 

@@ -5,11 +5,12 @@ import type { Uuid } from '../../core/uuid.ts'
 import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 import { linkError } from '../api/errors.ts'
 import { SETS_KEY, setsOf } from '../config/consistency-configs.ts'
-import { canBeCut, cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { LinkHealth } from '../state/link-health.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
+import { canBeCut, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { FALLBACK_OPTION } from './cut-decision.ts'
@@ -20,8 +21,8 @@ const validCuts = (desired: DesiredState, linkId: Uuid): CutRecord[] =>
 
 function leftOut(desired: DesiredState, cut: CutRecord, topics: readonly string[]): string[] {
   const named = new Set(topics)
-  return mirrorsInCut(desired, cut).flatMap(({ record: { mirrorTopic, stopping } }) =>
-    named.has(mirrorTopic) || stopping ? [] : mirrorTopic,
+  return mirrorsInCut(desired, cut).flatMap(({ record }) =>
+    named.has(record.mirrorTopic) || isStopping(record) ? [] : record.mirrorTopic,
   )
 }
 
@@ -32,7 +33,7 @@ export async function assertCanEndAtCut(
   topics: readonly string[],
 ): Promise<void> {
   const cut = cutOfMirror(desired, record)
-  if (cut?.phase !== 'cut' || record.stopping) return
+  if (cut?.phase !== 'cut' || isStopping(record)) return
   const refuse = (problem: string): never => {
     const reason = `it belongs to the consistency set "${cut.set}", ${problem}, or give up the consistent cut with ${FALLBACK_OPTION}`
     throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })

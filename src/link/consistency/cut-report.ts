@@ -9,8 +9,9 @@ import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
 import type { FailoverConsistency } from '../api/consistency-api.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
-import { canBeCut, cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
+import { canBeCut, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason } from './cut-decision.ts'
@@ -53,7 +54,7 @@ export function finalConsistencyOf(parts: Parts, record: MirrorRecord): Failover
   const cut = consistency?.isConsistent ? cutOfMirror(parts.desired, record) : undefined
   const left = cut ? mirrorsInCut(parts.desired, cut).map(each => each.record) : []
   if (!consistency || left.length === 0) return consistency
-  const remedy = left.every(({ stopping }) => stopping)
+  const remedy = left.every(isStopping)
     ? 'It continues by itself, and lockstep mirror describe shows what it waits for'
     : 'Repeat it before you start the application'
   const reason = `the failover has not finished for ${listed(left.map(({ mirrorTopic }) => mirrorTopic))}. ${remedy}`

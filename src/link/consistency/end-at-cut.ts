@@ -105,9 +105,8 @@ export async function setGroupsToCut(parts: EndingParts, id: MirrorId): Promise<
 
 /** The handover can find that the Kafka brokers have lost records. */
 function lateDamage(record: MirrorRecord, { partitions }: CutTopic): string | undefined {
-  const { mirrorTopic, history, stopping, stopPoints } = record
-  if (history.some(({ event, timeMs }) => event === 'lost_replicas' && timeMs >= (stopping?.sinceMs ?? 0)))
-    return `the Kafka brokers have lost records of ${mirrorTopic}`
+  const { mirrorTopic, milestones, stopPoints } = record
+  if (milestones.stopLosses.length > 0) return `the Kafka brokers have lost records of ${mirrorTopic}`
   const damages = stopPoints.map(({ partition, stopOffset }) => {
     const log = { partition, logStartOffset: 0, logEndOffset: stopOffset, visibleEnd: stopOffset }
     return damageOf(record, log, { end: partitions[partition]?.end ?? 0, neededFrom: 0 })

@@ -14,6 +14,7 @@ import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import { cutOfMirror, mirrorsInCut } from '../state/cut-holds.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
+import { isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { FOREIGN_STATES, type GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
@@ -97,7 +98,7 @@ export class LinkSets {
       const members = this.#membersOf(set)
       const cut = desired.cut(linkId, set.name)
       // A failover needs the cut, or the reason for its absence, as it is now.
-      if ((cut && isDecided(cut)) || members.mirrors.some(({ stopping }) => stopping)) return []
+      if ((cut && isDecided(cut)) || members.mirrors.some(isStopping)) return []
       if (members.mirrors.length === 0 && !cut) return []
       return await tracker.round(members, link, signal).then(
         () => [],
@@ -124,9 +125,9 @@ export class LinkSets {
   }
 
   /** Only the link coordinator knows them. */
-  conditionsOf({ sourceTopic, stopping }: MirrorRecord): Condition[] {
-    const set = this.#sets.find(each => selectsTopic(each, sourceTopic))
-    if (!set || stopping || !this.#parts.coordinates()) return []
+  conditionsOf(record: MirrorRecord): Condition[] {
+    const set = this.#sets.find(each => selectsTopic(each, record.sourceTopic))
+    if (!set || isStopping(record) || !this.#parts.coordinates()) return []
     const { state, reason } = this.#statusOf(set)
     const subject = `the consistency set "${set.name}"`
     return [
@@ -214,7 +215,7 @@ export class LinkSets {
   /** The rest of an interrupted failover must end at the same cut. */
   #isObsolete(cut: CutRecord): boolean {
     const mirrors = mirrorsInCut(this.#parts.desired, cut)
-    if (isDecided(cut) && mirrors.some(({ record }) => record.stopping)) return false
+    if (isDecided(cut) && mirrors.some(({ record }) => isStopping(record))) return false
     // A request abandons a cut just before it is accepted. The next round leaves it the time for that.
     if (cut.phase === 'abandoned' && !this.#seenAbandoned.has(cut)) {
       this.#seenAbandoned.add(cut)

@@ -8,10 +8,11 @@ import {
   setsOf,
   unsyncedGroupProblem,
 } from '../config/consistency-configs.ts'
-import { canBeCut, topicInCut } from '../state/cut-holds.ts'
+import { topicInCut } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
-import { lastLostTombstone, type MirrorRecord } from '../state/records/mirror-record.ts'
+import { canBeCut } from '../state/records/mirror-phase.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 export interface SetMembers {
   readonly linkId: Uuid
@@ -46,7 +47,7 @@ export function membersOf(
 
 /** An application would restore keys that it has deleted. A repair cannot always find them, or room for their tombstones. */
 function staleKeysProblem(mirrors: readonly MirrorRecord[]): string | undefined {
-  const stale = mirrors.filter(record => (lastLostTombstone(record.history)?.timeMs ?? -1) >= (record.convertedMs ?? 0))
+  const stale = mirrors.filter(record => record.milestones.lostTombstoneMs >= (record.convertedMs ?? 0))
   if (stale.length === 0) return undefined
   return (
     `these mirrors may keep deleted keys, because the source removed tombstones before they were fetched: ` +

@@ -2,6 +2,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../state/records/mirror-creation-record.ts'
+import { NO_MILESTONES } from '../state/records/mirror-history.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
 export const sampleLinkId = 'AAAAAAAAAAAAAAAAAAAABA' as Uuid
@@ -94,6 +95,7 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
     },
   ],
   trueConfigs: new Map([['max.message.bytes', '2000']]),
+  milestones: NO_MILESTONES,
   history: [{ state: 'ACTIVE', event: 'create', reason: 'new', timeMs: 1 }],
   ...change,
 })

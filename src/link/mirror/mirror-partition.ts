@@ -19,6 +19,7 @@ import {
   type TransientFetchError,
 } from '../ports/index.ts'
 import type { HeldRange } from '../state/cut-holds.ts'
+import type { IncidentKind } from '../state/records/mirror-history.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
@@ -26,7 +27,7 @@ import { appendBatches, DeferredAppend, FatalAppend } from './partition/append-b
 import { divergenceOf, tailDivergence } from './partition/divergence-point.ts'
 import type { EpochLedger } from './partition/epoch-ledger.ts'
 import type { LogStartTrail } from './partition/log-start-trail.ts'
-import type { IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
+import type { PartitionMetrics } from './partition/partition-metrics.ts'
 import type { ProgressGate } from './partition/progress-gate.ts'
 import {
   type RepairParts,

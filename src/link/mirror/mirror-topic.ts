@@ -13,6 +13,8 @@ import { type HeldRange, heldRanges } from '../state/cut-holds.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
+import type { IncidentKind } from '../state/records/mirror-history.ts'
+import { isCatchingUp } from '../state/records/mirror-phase.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import type { StateJournal } from '../state/state-journal.ts'
@@ -24,7 +26,7 @@ import { MirrorPartition, type MirrorSettings, type PartitionOwner } from './mir
 import { divergenceFrom } from './partition/compare-batches.ts'
 import { EpochLedger } from './partition/epoch-ledger.ts'
 import { LogStartTrail } from './partition/log-start-trail.ts'
-import { type IncidentCounts, type IncidentKind, PartitionMetrics } from './partition/partition-metrics.ts'
+import { type IncidentCounts, PartitionMetrics } from './partition/partition-metrics.ts'
 import { PartitionPipeline } from './partition/partition-pipeline.ts'
 import { PartitionWatch } from './partition/partition-watch.ts'
 import { ProgressGate } from './partition/progress-gate.ts'
@@ -134,8 +136,7 @@ export class MirrorTopic {
 
   /** A promote stops fetching before its decision. The topic must not keep records that the source has deleted. */
   #stop(pipeline: PartitionPipeline): Promise<void> {
-    const { state, stopping } = this.#options.desired.mirror(this.id.linkId, this.id.mirrorTopic) ?? {}
-    const isPromoted = !stopping && (state === 'PENDING_STOPPED' || state === 'PENDING_SYNCHRONIZE')
+    const isPromoted = isCatchingUp(this.#options.desired.mirror(this.id.linkId, this.id.mirrorTopic))
     const released = isPromoted ? pipeline.releaseLogStart() : undefined
     if (!released) return pipeline.stop()
     const warn = (error: unknown): void =>

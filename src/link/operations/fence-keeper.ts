@@ -10,10 +10,11 @@ import { WakeLoop } from '../../core/async/wake-loop.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
-import type { IncidentKind } from '../mirror/partition/partition-metrics.ts'
 import type { FenceAcl } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
-import { isBecomingMirror, isFenced, isReleased } from '../state/fenced-mirror.ts'
+import { isReleased } from '../state/fenced-mirror.ts'
+import type { IncidentKind } from '../state/records/mirror-history.ts'
+import { isBecomingMirror, isFenced } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../state/records/mirror-topic-state.ts'
 import { withHistory } from '../state/transition.ts'
@@ -104,7 +105,7 @@ export class FenceKeeper {
         await this.report(topicId, { kind: 'fence_changed', reason: `restored: ${changed.join(', ')}` })
       await topicConfigs.updateFence(topicId)
       const link = desired.link(record.linkId)
-      const owned = link && isFollowing(record) ? copiedTopicConfigsOf(link.configs) : noKeys
+      const owned = link && syncsConfigs(record) ? copiedTopicConfigsOf(link.configs) : noKeys
       const takenBack = await topicConfigs.takeBack(topicId, owned)
       if (takenBack.length > 0)
         await this.report(topicId, { kind: 'config_changed', reason: `restored: ${takenBack.join(', ')}` })
@@ -184,5 +185,5 @@ export class FenceKeeper {
 }
 
 /** True if the mirror's configs are synced. Paused and failed mirrors, and topics not yet mirrors, keep theirs. */
-const isFollowing = (record: MirrorRecord): boolean =>
+const syncsConfigs = (record: MirrorRecord): boolean =>
   record.state !== 'PAUSED' && record.state !== 'FAILED' && !isBecomingMirror(record)

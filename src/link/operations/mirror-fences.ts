@@ -8,7 +8,7 @@ import type { BoundedRetention, RetentionRefusal } from '../../core/vocabulary/r
 import { isBeingRepaired } from '../mirror/partition/foreign-records.ts'
 import type { FenceKind } from '../ports/index.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
-import { isBecomingMirror, isFenced } from '../state/fenced-mirror.ts'
+import { isBecomingMirror, isFenced, isRunning, isStopping, phaseOf } from '../state/records/mirror-phase.ts'
 import { FenceKeeper } from './fence-keeper.ts'
 
 type Context = Pick<
@@ -48,22 +48,20 @@ export class MirrorFences extends FenceKeeper {
     if (!this.#isReplayed()) return { kind: 'unknown' }
     const all = [...desired.mirrorsOfTopic(topicId)]
     // A fetch that is still in flight must not append after the foreign records.
-    if (all.some(record => isBeingRepaired(record) && !record.stopping)) return { kind: 'unknown' }
+    if (all.some(record => isBeingRepaired(record) && isRunning(record))) return { kind: 'unknown' }
     if (all.some(isBecomingMirror)) return { kind: 'ordinary' }
     const records = all.filter(isFenced)
     if (records.length === 0 && desired.creationOf(topic) === undefined) return { kind: 'ordinary' }
     const ledEpochs = records.flatMap(record => desired.ledEpochs(topicId, partition, record.sourceClusterId))
     const mirror = { kind: 'mirror', ledEpochs: new Set(ledEpochs) } as const
-    return records.some(({ stopping }) => stopping) ? { ...mirror, isStopping: true } : mirror
+    return records.some(isStopping) ? { ...mirror, isStopping: true } : mirror
   }
 
   /** True if the topic is an ACTIVE or PAUSED mirror that is not stopping. */
   isMirroring(topicId: Uuid): boolean {
     const records = [...this.#context.desired.mirrorsOfTopic(topicId)]
-    // A mirror keeps its state while it fails over. A new standby would hold up its handover.
-    return (
-      this.#isReplayed() && records.some(({ state, stopping }) => !stopping && ['ACTIVE', 'PAUSED'].includes(state))
-    )
+    // A new standby would delay the handover of a mirror that is stopping.
+    return this.#isReplayed() && records.some(record => phaseOf(record) === 'mirroring' || phaseOf(record) === 'paused')
   }
 
   /**

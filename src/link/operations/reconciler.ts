@@ -9,6 +9,7 @@ import { LinkRuntime } from '../runtime/link-runtime.ts'
 import { linkQueue, type OperationContext, topicNameQueue } from '../runtime/operation-context.ts'
 import { isReturning } from '../state/fenced-mirror.ts'
 import { mirrorQueue } from '../state/mirror-changes.ts'
+import { isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { finishGivingBack } from '../tasks/reversal/return-source.ts'
 import { isInRetryWindow } from '../views/retry-window-view.ts'
@@ -118,7 +119,9 @@ export class Reconciler {
       if (desired.problemOf(linkId) !== undefined) continue
       this.#continue(topicNameQueue(mirrorTopic), () => finishMirrorCreation(this.#context, creation))
     }
-    const unfinished = desired.mirrors().filter(record => record.stopping || isRestoring(record) || isReturning(record))
+    const unfinished = desired
+      .mirrors()
+      .filter(record => isStopping(record) || isRestoring(record) || isReturning(record))
     for (const [linkId, records] of Map.groupBy(unfinished, record => record.linkId))
       if (desired.problemOf(linkId) === undefined) this.#continueMirrors(records)
     for (const record of desired.mirrors().filter(mirror => wantedFence(this.#context, mirror))) {
@@ -163,12 +166,14 @@ export class Reconciler {
     const context = this.#context
     const stops = new Phases(context.clock)
     const restores = new Phases(context.clock)
-    for (const { linkId, mirrorTopic, topicId, stopping } of records) {
+    for (const unfinished of records) {
+      const { linkId, mirrorTopic, topicId } = unfinished
       const id = { linkId, mirrorTopic, topicId }
-      if (stopping)
+      if (isStopping(unfinished))
         this.#continue(mirrorQueue(id), async () => {
           const record = context.desired.mirror(linkId, mirrorTopic)
-          if (record?.topicId === topicId && record.stopping) await stops.run(phase => finishStop(context, id, phase))
+          if (record?.topicId === topicId && isStopping(record))
+            await stops.run(phase => finishStop(context, id, phase))
         })
       else
         this.#continue(`restore of ${mirrorQueue(id)}`, () =>

@@ -6,8 +6,8 @@ import { producerIdAt } from '../../kafka/protocol/batches/batch-layout.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import { holdsForwarding } from '../state/forwarding-hold.ts'
+import { isFollowing } from '../state/records/mirror-phase.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
-import { followsSource } from '../state/records/mirror-topic-state.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { LinkRuntime } from './link-runtime.ts'
 
@@ -86,7 +86,7 @@ export class ForwardedTopic {
     if (holdsForwarding(this.#parts.desired, record))
       this.#held ??= { sinceMs: this.#parts.clock.monotonicMs(), release: new AbortController() }
     else this.#release()
-    if (followsSource(record.state) && !record.stopping) this.#following ??= new AbortController()
+    if (isFollowing(record)) this.#following ??= new AbortController()
     else this.#interrupt()
   }
 

@@ -3,7 +3,8 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { ForwardingRoute, ProduceForwarding } from '../../core/vocabulary/produce-forwarding.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
-import { admitsWriters, isBecomingMirror } from '../state/fenced-mirror.ts'
+import { admitsWriters } from '../state/fenced-mirror.ts'
+import { isBecomingMirror } from '../state/records/mirror-phase.ts'
 import { forwardingKeyOf, type MirrorRecord } from '../state/records/mirror-record.ts'
 import { ForwardedTopic, type ForwardedTopicParts } from './forwarded-topic.ts'
 

@@ -23,8 +23,8 @@ import { createsMirrors, type SharedSelection, sharedSelection } from '../remote
 import { hasEndedCut } from '../state/cut-holds.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
 import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
+import { isFetched } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { SyncWrites } from '../state/sync-writes.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -197,7 +197,7 @@ export class LinkRuntime {
   /** True if the current state requires this mirror to be fetched. */
   fetches(mirrorTopic: string, topicId: Uuid): boolean {
     const record = this.#parts.desired.mirror(this.linkId, mirrorTopic)
-    return record?.topicId === topicId && record.state !== 'STOPPED' && this.#shouldFetch(record)
+    return record?.topicId === topicId && this.#shouldFetch(record)
   }
 
   /**
@@ -370,12 +370,11 @@ export class LinkRuntime {
   }
 
   #shouldFetch(record: MirrorRecord): boolean {
-    if (record.stopping !== undefined || record.held || this.#withheld.has(record.mirrorTopic)) return false
+    if (!isFetched(record) || this.#withheld.has(record.mirrorTopic)) return false
     if (this.#parts.heldTopicIds.has(record.topicId) || hasEndedCut(this.#parts.desired, record)) return false
     if (this.#configs.must('cluster.link.paused')) return false
     // The bootstrap servers belong to a different cluster. Fetching would append its records to the mirror.
-    if (this.health.failure === 'cluster-id') return false
-    return followsSource(record.state === 'FAILED' ? (record.failedFrom ?? 'ACTIVE') : record.state)
+    return this.health.failure !== 'cluster-id'
   }
 
   #open(record: MirrorRecord): MirrorTopic | undefined {

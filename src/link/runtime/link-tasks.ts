@@ -19,6 +19,7 @@ import { createsMirrors, type SharedSelection } from '../remote/topics/shared-se
 import { linkFacts } from '../remote/topics/topic-facts.ts'
 import { isReleased } from '../state/fenced-mirror.ts'
 import type { LinkHealth } from '../state/link-health.ts'
+import { hasStopped, isRunning } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { SyncWrites } from '../state/sync-writes.ts'
 import { AclRefusals } from '../tasks/acls/acl-refusals.ts'
@@ -202,7 +203,7 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
 /** The mirror's current record, or undefined if it is stopping, stopped, released, removed or of another topic id. */
 function stillMirrored({ desired, destination }: EngineParts, { linkId, mirrorTopic, topicId }: MirrorRecord) {
   const record = desired.mirror(linkId, mirrorTopic)
-  if (record?.topicId !== topicId || record.state === 'STOPPED' || record.stopping !== undefined) return undefined
+  if (record?.topicId !== topicId || hasStopped(record)) return undefined
   return isReleased(destination.fence, record) ? undefined : record
 }
 
@@ -212,9 +213,7 @@ function stillMirrored({ desired, destination }: EngineParts, { linkId, mirrorTo
  */
 function whileMirrored({ desired }: EngineParts, { linkId, writes }: TaskedLink) {
   const isMirrored = (topicId: Uuid) =>
-    [...desired.mirrorsOfTopic(topicId)].some(
-      record => record.linkId === linkId && record.state !== 'STOPPED' && record.stopping === undefined,
-    )
+    [...desired.mirrorsOfTopic(topicId)].some(record => record.linkId === linkId && isRunning(record))
   return (topicId: Uuid, write: () => Promise<void>) =>
     writes.run(async () => {
       if (isMirrored(topicId)) await write()

@@ -13,6 +13,7 @@ import type {
   PartitionReport,
 } from '../api/node-api.ts'
 import type { StateLog } from '../ports/index.ts'
+import { isFenced, isStopping } from '../state/records/mirror-phase.ts'
 import type { OperationContext } from './operation-context.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile' | 'heldTopicIds'>
@@ -97,9 +98,9 @@ export class NodeService implements NodeEngine {
 
   /** Why this node must not end the mirror's log. Undefined if the mirror is stopping and not yet handed over. */
   endingProblem(topicId: Uuid): string | undefined {
-    const stopping = [...this.#options.context.desired.mirrorsOfTopic(topicId)].flatMap(record => record.stopping ?? [])
+    const stopping = [...this.#options.context.desired.mirrorsOfTopic(topicId)].filter(isStopping)
     if (stopping.length === 0) return 'this node has not yet applied the request to stop the mirror'
-    return stopping.some(({ handOver }) => handOver === undefined) ? undefined : 'the mirror has been handed over'
+    return stopping.some(isFenced) ? undefined : 'the mirror has been handed over'
   }
 
   async reports(withWriters: readonly Uuid[] = []): Promise<readonly PartitionReport[]> {
@@ -130,9 +131,9 @@ export class NodeService implements NodeEngine {
     const { runtime, desired, destination, clock } = this.#options.context
     const topic = runtime(linkId)?.mirror(mirrorTopic)
     if (topic?.topicId !== topicId) return []
-    const isStopping = desired.mirror(linkId, mirrorTopic)?.stopping !== undefined
+    const stops = isStopping(desired.mirror(linkId, mirrorTopic))
     return topic.metrics
       .filter(({ partition }) => destination.leads(topicId, partition))
-      .map(metrics => metrics.report(topicId, clock.monotonicMs(), { withWriters: withWriters || isStopping }))
+      .map(metrics => metrics.report(topicId, clock.monotonicMs(), { withWriters: withWriters || stops }))
   }
 }

@@ -4,12 +4,8 @@ import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
 import type { DesiredState } from './desired-state.ts'
 import type { MirrorId } from './mirror-changes.ts'
 import type { CutPartition, CutRecord, CutTopic } from './records/cut-record.ts'
+import { canBeCut, isStopping } from './records/mirror-phase.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
-import { holdsMirrorLog } from './records/mirror-topic-state.ts'
-
-/** True from a mirror's creation until its stop, unless a promote has been decided or a restore changes its log. */
-export const canBeCut = ({ state, stopping }: MirrorRecord): boolean =>
-  holdsMirrorLog(state) && state !== 'PENDING_RESTORE' && stopping?.action !== 'promote'
 
 const isSameMirror = (topic: CutTopic, { topicId, convertedMs }: MirrorRecord): boolean =>
   topic.topicId === topicId && topic.convertedMs === convertedMs
@@ -37,7 +33,7 @@ export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
   const holds = new Map<Uuid, TopicHold>()
   for (const cut of desired.cuts())
     for (const { topic, record } of cut.phase === 'abandoned' ? [] : mirrorsInCut(desired, cut))
-      if (!record.stopping || record.stopPoints.length === 0)
+      if (!isStopping(record) || record.stopPoints.length === 0)
         holds.set(topic.topicId, cut.phase === 'holding' ? 'present' : topic.partitions)
   return holds
 }

@@ -1,33 +1,16 @@
-/** Decides from a mirror's record whether its topic must be fenced. */
+/** The cases in which the topic of a mirror's record has no write fence. */
 import type { ExternalFence } from '../ports/index.ts'
+import { isBecomingMirror, isFenced, type PhaseFields } from './records/mirror-phase.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import { isOrdinaryLog } from './records/mirror-topic-state.ts'
 
-export type FenceProgress = Pick<MirrorRecord, 'state'> &
-  Partial<Pick<MirrorRecord, 'stopping' | 'restore' | 'reversal'>>
-
-/**
- * False once a release may have begun, because restoring the fence would then block clients that may write. Also false
- * while the source of a reverse still admits writers.
- */
-export const isFenced = (record: FenceProgress): boolean =>
-  record.state !== 'STOPPED' &&
-  record.stopping?.handOver === undefined &&
-  record.restore?.givenUp === undefined &&
-  !isReturning(record) &&
-  !admitsWriters(record)
-
 /** True for the source of a reverse that other brokers lead and clients still write, while this node copies it. */
-export const admitsWriters = ({ state, reversal }: FenceProgress): boolean =>
+export const admitsWriters = ({ state, reversal }: PhaseFields): boolean =>
   isOrdinaryLog(state) && reversal?.writers === 'admitted'
 
 /** True for the source of an abandoned reverse, while it is handed back to its brokers. */
-export const isReturning = ({ state, reversal }: FenceProgress): boolean =>
+export const isReturning = ({ state, reversal }: PhaseFields): boolean =>
   isOrdinaryLog(state) && reversal?.givenUp !== undefined
-
-/** True while a reverse or a restore turns the topic into a mirror. */
-export const isBecomingMirror = ({ state }: MirrorRecord): boolean =>
-  isOrdinaryLog(state) || state === 'PENDING_RESTORE'
 
 /**
  * True if the kill switch or an operator has moved the mirror to the Kafka brokers and removed its fence. The topic then

@@ -4,6 +4,7 @@
  */
 import type { CutoverRecord } from '../api/cutover-api.ts'
 import type { DesiredState } from './desired-state.ts'
+import { hasStopped, isCatchingUp, isStopping } from './records/mirror-phase.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 
 /** The source's write block also denies the link, and it can exist in each of these states. */
@@ -11,10 +12,8 @@ const HOLDING: ReadonlySet<CutoverRecord['state']> = new Set(['BLOCKING', 'DRAIN
 
 /** True while a mirror is becoming writable. A held request then goes to the promoted topic, or to the source again. */
 export function holdsForwarding(desired: Pick<DesiredState, 'link'>, mirror: MirrorRecord): boolean {
-  const { state, stopping } = mirror
-  if (state === 'STOPPED') return false
-  if (stopping || state === 'PENDING_SYNCHRONIZE') return true
-  return (state === 'PENDING_STOPPED' && !forwardsWhileWaiting(mirror)) || cutoverHolds(desired, mirror)
+  if (hasStopped(mirror)) return isStopping(mirror)
+  return (isCatchingUp(mirror) && !forwardsWhileWaiting(mirror)) || cutoverHolds(desired, mirror)
 }
 
 /** True if the mirror's promote has released the requests, because it cannot complete yet. */

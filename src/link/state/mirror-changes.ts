@@ -8,6 +8,7 @@ import type { StateRecord } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
 import { KeyedQueues } from './keyed-queues.ts'
 import { mirrorRefusal } from './proposal-rules.ts'
+import { hasStopped } from './records/mirror-phase.ts'
 import type { MirrorRecord, PartitionFailure } from './records/mirror-record.ts'
 import { isOrdinaryLog } from './records/mirror-topic-state.ts'
 import { mirrorStateRecord, tombstone } from './records/record-codec.ts'
@@ -125,7 +126,7 @@ export class MirrorChanges {
     const first = failures[0]
     if (!first || !this.#find(id)) return
     const decide = (record: MirrorRecord) => {
-      if (record.state === 'STOPPED' || record.stopping !== undefined) return record
+      if (hasStopped(record)) return record
       const timeMs = this.#clock.nowMs()
       const fresh = failures.filter(({ partition }) => record.failures.every(known => known.partition !== partition))
       if (fresh.length === 0) return record

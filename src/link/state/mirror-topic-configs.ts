@@ -11,8 +11,9 @@ import { isSetByOperator, mirrorRetention, type RetentionFacts } from '../config
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
-import { admitsWriters, isFenced, isReleased } from './fenced-mirror.ts'
+import { admitsWriters, isReleased } from './fenced-mirror.ts'
 import type { MirrorChanges } from './mirror-changes.ts'
+import { isFenced, isStopping } from './records/mirror-phase.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 
 const NO_KEYS: ReadonlySet<string> = new Set()
@@ -113,7 +114,7 @@ export class MirrorTopicConfigs {
    */
   async updateFence(topicId: Uuid): Promise<void> {
     const record = this.#fenced(topicId)
-    if (!record || !isFenced(record) || record.stopping) return
+    if (!record || !isFenced(record) || isStopping(record)) return
     try {
       await this.#admin().fence?.follow(topicId, record.trueConfigs)
     } finally {
@@ -198,8 +199,8 @@ export class MirrorTopicConfigs {
   }
 
   /** For a record that does not say where a value came from. */
-  #seemsCopied({ topicId, history, reversal, restore }: MirrorRecord, key: string, value: unknown): boolean {
-    if (history.some(({ event, reason }) => event === 'retention-changed' && reason.includes(key))) return false
+  #seemsCopied({ topicId, milestones, reversal, restore }: MirrorRecord, key: string, value: unknown): boolean {
+    if (milestones.retentionKeys.includes(key)) return false
     return Boolean(reversal ?? restore) || value === this.#readForStop.get(topicId)?.get(key)
   }
 

@@ -4,6 +4,7 @@
  */
 import type { LeadsPartition } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
+import { isRunning, isStopping } from './records/mirror-phase.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
 import type { SourceEpochsRecord } from './records/source-epochs-record.ts'
 
@@ -16,7 +17,7 @@ export function epochsRefusal(
   const mirrors = [...desired.mirrorsOfTopic(topicId)].filter(({ state }) => state !== 'STOPPED')
   if (mirrors.length === 0) return `topic ${topicId} is not a mirror`
   // A node that becomes the leader after the others have confirmed their stop must append nothing.
-  return mirrors.every(({ stopping }) => stopping) ? `the mirror of topic ${topicId} is stopping` : undefined
+  return mirrors.every(isStopping) ? `the mirror of topic ${topicId} is stopping` : undefined
 }
 
 /** A leader reports failures, transient errors and incidents. Only actions make other state transitions. */
@@ -26,12 +27,12 @@ export function mirrorRefusal(desired: DesiredState, leads: LeadsPartition, next
   if (current?.topicId !== topicId) return `there is no such mirror of topic '${mirrorTopic}'`
   if (!current.startOffsets.some((_, partition) => leads(topicId, partition)))
     return `the node leads no partition of '${mirrorTopic}'`
-  const failed = next.state === 'FAILED' && current.state !== 'STOPPED' && current.stopping === undefined
+  const failed = next.state === 'FAILED' && isRunning(current)
   if (next.state !== current.state && !failed)
     return `the transition from ${current.state} to ${next.state} is not allowed`
-  const { stopping, stopPoints, startOffsets, sourceTopicId } = next
+  const { stopPoints, startOffsets, sourceTopicId } = next
   const isSame =
-    (stopping === undefined) === (current.stopping === undefined) &&
+    isStopping(next) === isStopping(current) &&
     stopPoints.length === current.stopPoints.length &&
     startOffsets.length === current.startOffsets.length &&
     sourceTopicId === current.sourceTopicId

@@ -2,14 +2,9 @@
 
 import type { MirrorState } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
-import {
-  disturbedPartitions,
-  historyWith,
-  isUnitId,
-  type MirrorRecord,
-  type StateChange,
-  type StoppingRecord,
-} from './records/mirror-record.ts'
+import { type NewChange, NO_MILESTONES, pastWith } from './records/mirror-history.ts'
+import { isStopping } from './records/mirror-phase.ts'
+import { disturbedPartitions, isUnitId, type MirrorRecord, type StoppingRecord } from './records/mirror-record.ts'
 import {
   allowedActions,
   isOrdinaryLog,
@@ -85,14 +80,13 @@ export function entryState(
     together: [],
     stopPoints: [],
     trueConfigs: new Map(),
-    history: [{ state, event, reason, timeMs }],
+    ...pastWith({ history: [], milestones: NO_MILESTONES }, { state, event, reason, timeMs }),
   } satisfies Partial<MirrorRecord>
 }
 
 /** Adds an event that changes no state, such as an incident, to the history. */
-export function withHistory(record: MirrorRecord, change: Omit<StateChange, 'state'>): MirrorRecord {
-  const history = historyWith(record.history, { ...change, state: record.state })
-  return { ...record, history }
+export function withHistory(record: MirrorRecord, change: Omit<NewChange, 'state'>): MirrorRecord {
+  return { ...record, ...pastWith(record, { ...change, state: record.state }, isStopping(record)) }
 }
 
 function entered(record: MirrorRecord, state: MirrorTopicState, detail: TransitionDetail): MirrorRecord | undefined {
@@ -117,7 +111,7 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
     restore: state === 'PENDING_RESTORE' ? record.restore : undefined,
     reversal: keepsReversal(record, event) ? record.reversal : undefined,
     together: state === 'STOPPED' ? [] : record.together.filter(isUnitId),
-    history: historyWith(record.history, { state, event, reason, timeMs }),
+    ...pastWith(record, { state, event, reason, timeMs }),
   }
 }
 

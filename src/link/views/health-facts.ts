@@ -8,8 +8,8 @@ import { taskRows, tasksWhere } from '../api/task-rows.ts'
 import { REFUSAL_REMEDY, refusalText } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
+import { isEstablished, isFollowing, isSettled, isStopping, phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { loopMessage } from '../tasks/topics/chain-check.ts'
 import { withRemedy } from './failure-remedies.ts'
 import type { LagParts, Live } from './lag-view.ts'
@@ -59,7 +59,7 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
   const chain = chains.of(record)
   const link = live.runtime?.health
   const waiting = pendingReason(record, live)
-  const blocker = record.stopping && live.runtime?.stopBlockers.get(topicId)
+  const blocker = isStopping(record) && live.runtime?.stopBlockers.get(topicId)
   const refused = destination.fence?.releases.refused(topicId) ?? []
   const { records: stranded = 0, mayBeRetried, bothStopped } = live.runtime?.stranded.of(record) ?? {}
   const conditions = [
@@ -76,7 +76,7 @@ function topicConditions(context: HealthParts, record: MirrorRecord, live: Live)
     ),
     ...condition('NO_COORDINATOR', !context.coordinates() && NO_COORDINATOR),
   ]
-  if (record.stopping !== undefined || state.startsWith('PENDING_'))
+  if (!isSettled(record) && state !== 'STOPPED')
     conditions.push({
       code: 'IN_TRANSITION',
       message: `the mirror is ${state}${waiting === null ? '' : `: ${waiting}`}`,
@@ -119,20 +119,16 @@ const failureOf = ({ reason, failures: [first] }: MirrorRecord): string =>
 
 function activityOf(record: MirrorRecord, runtime: LinkRuntime | undefined): MirrorFacts['activity'] {
   if (record.state === 'STOPPED') return 'stopped'
-  if (record.stopping !== undefined) return 'changing'
-  if (record.state === 'PAUSED' || record.state === 'FAILED') return 'halted'
-  if (!followsSource(record.state)) return 'changing'
-  return record.held || runtime?.configs.must('cluster.link.paused') ? 'halted' : 'following'
+  if (!isEstablished(record)) return 'changing'
+  return !isFollowing(record) || runtime?.configs.must('cluster.link.paused') ? 'halted' : 'following'
 }
 
 /** The blocker of a stop, the first thing that a promote waits for, or else the recorded reason. */
-export function pendingReason(
-  { state, stopping, reason, topicId }: MirrorRecord,
-  { topic, runtime }: Live,
-): string | null {
-  const blocker = stopping && runtime?.stopBlockers.get(topicId)
+export function pendingReason(record: MirrorRecord, { topic, runtime }: Live): string | null {
+  const { reason, topicId } = record
+  const blocker = isStopping(record) && runtime?.stopBlockers.get(topicId)
   if (blocker) return `${reason ?? 'stopping'}: ${blocker}`
-  if (state !== 'PENDING_STOPPED' || stopping !== undefined) return reason ?? null
+  if (phaseOf(record) !== 'promoting') return reason ?? null
   const { waiting = [], errors = [] } = topic?.promotion ?? {}
   const partition = waiting.findIndex(text => text !== undefined)
   if (partition >= 0) return `waiting for partition ${partition}: ${waiting[partition]}`

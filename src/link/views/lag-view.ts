@@ -10,8 +10,8 @@ import { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
 import { conditionOf, type PartitionReplicas, type RateLimit } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
+import { isFollowing, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { followsSource } from '../state/records/mirror-topic-state.ts'
 import type { Backlog } from './catch-up.ts'
 import type { PartitionFacts } from './mirror-health.ts'
 
@@ -172,9 +172,6 @@ export function worstLag(
   return lags.length === 0 ? null : lags.reduce(largerOf)
 }
 
-export const isFollowing = (record: MirrorRecord): boolean =>
-  followsSource(record.state) && !record.held && record.stopping === undefined
-
 /** A partition with a smaller time lag is keeping up with live traffic. */
 const BEHIND_MS = 5000
 
@@ -222,7 +219,7 @@ export function readLag(context: LagParts, record: MirrorRecord): LagReading {
 export function partitionState(record: MirrorRecord, failed: boolean): MirrorLagView['state'] {
   if (record.state === 'STOPPED') return 'STOPPED'
   if (failed) return 'FAILED'
-  if (record.stopping !== undefined) return 'PENDING'
+  if (isStopping(record)) return 'PENDING'
   const state = record.state === 'FAILED' ? (record.failedFrom ?? 'ACTIVE') : record.state
   return state === 'ACTIVE' || state === 'PAUSED' ? state : 'PENDING'
 }

@@ -2,7 +2,8 @@
 
 import type { EventSubscription, EventsApi, NumberedEvent, StateEvent } from '../api/event-api.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
-import type { MirrorRecord, StateChange } from '../state/records/mirror-record.ts'
+import type { StateChange } from '../state/records/mirror-history.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { StateChangeRecord } from '../state/records/record-codec.ts'
 import { recordKinds } from '../state/records/state-key.ts'
 import { cutoverSummary } from './cutover-view.ts'

@@ -6,6 +6,7 @@ import { forwardsProduce } from '../config/forwarding-configs.ts'
 import { conditionOf } from '../ports/index.ts'
 import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
+import { isRunning } from '../state/records/mirror-phase.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { cutoverSummary, leftoverBlocks, leftoverBlockText, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
@@ -19,7 +20,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
   const { shown, ...metrics } = linkMetrics(context, mirrors)
   const staleReason = conditionOf(context.destination, 'STALE_METADATA')
   const leftover = leftoverBlocks(link.cutover, mirrors)
-  const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
+  const running = mirrors.filter(isRunning)
   const forwarded = forwardsProduce(link.configs) ? running.map(({ topicId }) => topicId) : []
   const schemas = context.runtime(link.linkId)?.schemas
   const consistencySets = context.runtime(link.linkId)?.sets.views() ?? []

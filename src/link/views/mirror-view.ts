@@ -16,21 +16,13 @@ import { retentionText } from '../config/mirror-retention.ts'
 import { conditionOf } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
+import { isFollowing, isStopping, phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { allowedActionsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
 import { runningCutoverText } from './cutover-view.ts'
 import { type HealthParts, healthOf, pendingReason } from './health-facts.ts'
-import {
-  isFollowing,
-  type Live,
-  lagViews,
-  liveLag,
-  liveOf,
-  partitionState,
-  summarizeLag,
-  worstLag,
-} from './lag-view.ts'
+import { type Live, lagViews, liveLag, liveOf, partitionState, summarizeLag, worstLag } from './lag-view.ts'
 import { splitTransactionsOf } from './recovery-view.ts'
 import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
@@ -82,7 +74,7 @@ export function mirrorView(context: ViewParts, record: MirrorRecord): MirrorView
 
 /** Omits what needs the other half of a link where there is none. */
 function actionsOf({ desired }: ViewParts, record: MirrorRecord): Pick<MirrorView, 'allowedActions'> {
-  if (record.stopping !== undefined) return { allowedActions: ['failover', 'delete'] }
+  if (isStopping(record)) return { allowedActions: ['failover', 'delete'] }
   // The repair of a failed mirror works on any link.
   const lacksPeer = record.state !== 'FAILED' && desired.link(record.linkId)?.mode !== 'BIDIRECTIONAL'
   const allowedActions = allowedActionsOf(record).filter(
@@ -203,7 +195,7 @@ export function linkMetrics(context: ViewParts, mirrors: readonly MirrorRecord[]
 
 /** The recorded state, except that ACTIVE is replaced while the link is paused or failed, or the source unavailable. */
 function statusOf(record: MirrorRecord, { runtime, partitions }: Live): MirrorStatus {
-  if (record.state !== 'ACTIVE' || record.stopping !== undefined || !runtime) return record.state
+  if (phaseOf(record) !== 'mirroring' || !runtime) return record.state
   if (runtime.configs.must('cluster.link.paused')) return 'LINK_PAUSED'
   if (runtime.health.state === 'FAILED') return 'LINK_FAILED'
   const limitMs = runtime.configs.must('availability.check.ms')
@@ -218,7 +210,7 @@ function reasonOf(
   live: Live,
   { status, health: { reasons } }: Pick<MirrorView, 'status' | 'health'>,
 ): string | null {
-  const isActive = record.state === 'ACTIVE' && record.stopping === undefined
+  const isActive = phaseOf(record) === 'mirroring'
   const ofLink = status === 'ACTIVE' ? undefined : live.runtime?.health.message
   const cause = isActive
     ? (ofLink ?? reasons.find(({ code }) => !healthReasons[code].isAdvisory)?.message)

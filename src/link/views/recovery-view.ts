@@ -6,8 +6,8 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { RecoveryPointView, SplitTransactions } from '../api/recovery-api.ts'
 import { OBJECTIVE_KEY, takesRecoveryPoints } from '../config/recovery-configs.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
+import { isFollowing, isStopping } from '../state/records/mirror-phase.ts'
 import type { StopPointRecord } from '../state/records/mirror-record.ts'
-import { followsSource } from '../state/records/mirror-topic-state.ts'
 import { isFollowedProgress } from '../tasks/recovery/recovery-points.ts'
 
 export const NAMED_TOPICS_MAX = 10
@@ -28,7 +28,7 @@ export function recoveryPointView(
     ...mirrors.filter(record => pointMs > 0 && points.isNewer(record, pointMs)),
     ...desired
       .mirrorsOf(linkId)
-      .filter(record => isFollowedProgress(runtime.configs, record) && !followsSource(record.state)),
+      .filter(record => isFollowedProgress(runtime.configs, record) && !isFollowing(record) && !isStopping(record)),
   ]
   const heldBackBy = [...new Set([...lagging, ...uncovered.map(({ mirrorTopic }) => mirrorTopic)])].sort()
   const timeMs = pointMs === 0 || uncovered.length > 0 ? undefined : pointMs

@@ -5,6 +5,7 @@ import { compactionOf } from '../mirror/gaps/compaction.ts'
 import { uncheckedGapsWarning } from '../mirror/gaps/gap-checkpoint.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
 import type { DesiredState } from '../state/desired-state.ts'
+import { hasStopped } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { LagParts, Live } from './lag-view.ts'
 
@@ -14,7 +15,7 @@ const retentionMsMin = 1000
 
 /** Undefined unless the topic is compacted and still a mirror. */
 function deleteRetentionMsOf({ destination }: LagParts, record: MirrorRecord): number | undefined {
-  if (record.state === 'STOPPED' || record.stopping) return undefined
+  if (hasStopped(record)) return undefined
   const { isCompacted, deleteRetentionMs } = compactionOf(key => destination.topicConfig(record.topicId, key)?.value)
   return isCompacted ? deleteRetentionMs : undefined
 }

@@ -1,8 +1,9 @@
 /** Sums up how records reach the source of a mirror topic, from the reports of the leaders of its partitions. */
 import { type ProduceTraffic, UNKNOWN_TRAFFIC } from '../api/traffic-api.ts'
 import { forwardsProduce } from '../config/forwarding-configs.ts'
+import { isFollowing } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { isFollowing, type LagParts, type Live, liveOf } from './lag-view.ts'
+import { type LagParts, type Live, liveOf } from './lag-view.ts'
 
 /** Undefined unless the link forwards produce requests and the mirror has not stopped. */
 export function produceTraffic(

@@ -3,7 +3,7 @@ import { allowAll, denyWrite, fenceConfigs, forwardingConfigs } from '../../adap
 import { parsePlan } from '../../adapters/destination/joined/hand-over-plan.ts'
 import { type AclEntry, aclKey } from '../../broker/metadata/acl.ts'
 import type { FenceAcl } from '../../link/ports/index.ts'
-import { type FenceProgress, isFenced } from '../../link/state/fenced-mirror.ts'
+import { isFenced, type PhaseFields } from '../../link/state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../link/state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../link/state/records/mirror-topic-state.ts'
 import type { HostTopic } from '../host-cluster/host-cluster.ts'
@@ -11,7 +11,7 @@ import type { HostTopic } from '../host-cluster/host-cluster.ts'
 export interface TopicFacts {
   readonly topic: HostTopic
   /** Undefined if the link state is unavailable or does not list the topic. */
-  readonly mirror: (Pick<MirrorRecord, 'linkId' | 'trueConfigs' | 'fence' | 'retryWindow'> & FenceProgress) | undefined
+  readonly mirror: (Pick<MirrorRecord, 'linkId' | 'trueConfigs' | 'fence' | 'retryWindow'> & PhaseFields) | undefined
   readonly configs: ReadonlyMap<string, string | null>
   readonly brokerIds: readonly number[]
   /** The stopped replicas that come first in the state topic, as the nodes do. */

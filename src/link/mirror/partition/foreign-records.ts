@@ -6,8 +6,8 @@ import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 /** True while truncate-and-restore repairs a failed mirror. Any other restore starts in PENDING_SETUP_FOR_RESTORE. */
-export const isBeingRepaired = ({ state, history }: MirrorRecord): boolean =>
-  state === 'PENDING_RESTORE' && history.findLast(({ event }) => event === 'restore')?.state === state
+export const isBeingRepaired = ({ state, milestones }: MirrorRecord): boolean =>
+  state === 'PENDING_RESTORE' && milestones.isRepair
 
 /**
  * The offset of the first batch that was appended after the last leader epoch in which a node mirrored, if any.

@@ -6,32 +6,12 @@ import type { Suspensions } from '../../../core/async/suspensions.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { MirrorLogState, RateLimit } from '../../ports/index.ts'
+import { type IncidentKind, incidentKinds } from '../../state/records/mirror-history.ts'
 import { boundedLagMs, LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
 import { ReplicationClock } from './replication-clock.ts'
 import { type ForwardedProducerTest, TrafficMeter } from './traffic-meter.ts'
 import { TransactionalWriters } from './transactional-writers.ts'
-
-/** The incidents that metrics count. */
-export const incidentKinds = [
-  'out_of_range',
-  'lost_marker',
-  'lost_tombstone',
-  'truncation',
-  'topic_id_changed',
-  'corruption',
-  'fork',
-  'foreign_write',
-  'stalled',
-  'fence_changed',
-  'config_changed',
-  'taken_away',
-  'group_beyond_end',
-  'lost_replicas',
-  'retention_refused',
-] as const
-
-export type IncidentKind = (typeof incidentKinds)[number]
 
 /** How the Kafka brokers replicate one partition; see the Replication port. */
 export interface BrokerProgress {

@@ -8,10 +8,10 @@ import type { TruncationEvidence } from '../../../core/vocabulary/evidence.ts'
 import { evidenceToTruncate, type LostRange, lossText } from '../../../core/vocabulary/lost-range.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { MirrorLog } from '../../ports/index.ts'
+import type { IncidentKind } from '../../state/records/mirror-history.ts'
 import { type BothCopies, endOfBatchesBelow, queryBounds } from './compare-batches.ts'
 import { findDivergencePoint } from './divergence-point.ts'
 import type { EpochLedger } from './epoch-ledger.ts'
-import type { IncidentKind } from './partition-metrics.ts'
 
 export interface RepairParts {
   readonly copies: BothCopies & { readonly log: MirrorLog }

@@ -14,9 +14,9 @@ import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
 import { accessFindings } from './read-access.ts'
@@ -48,7 +48,7 @@ export async function recordFindings(
   const { runtime, source } = requireRunning(context, linkId)
   const link = { source, configs: runtime.configs }
   const unread = new Map<string, string>()
-  const found = await mapAll(mirrors.filter(isComparable), async mirror => {
+  const found = await mapAll(mirrors.filter(hasRemotePrimary), async mirror => {
     const conditions = await runtime.comparison.compare(link, mirror, signal).catch(error => {
       unread.set(mirror.mirrorTopic, messageOf(error))
       return []
@@ -87,7 +87,7 @@ export async function groupFindings(
   const synced = groups.filter(({ isSynced }) => isSynced)
   const groupIds = synced.map(({ groupId }) => groupId)
   const found = await Promise.all([
-    compareGroups(parts, mirrors.filter(isComparable), synced),
+    compareGroups(parts, mirrors.filter(hasRemotePrimary), synced),
     readGroupConfigs({ ...parts, ...options, configs: runtime.configs, groupIds, sync: runtime.groupStates.configs }),
   ])
   return found.flat()
@@ -143,7 +143,7 @@ export async function compareClusters(
     readonly timeoutMs: number
   },
 ): Promise<Finding[]> {
-  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(isComparable)
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(hasRemotePrimary)
   if (mirrors.length === 0) return []
   const { source, health } = context.runtime(linkId) ?? {}
   if (!source || health?.state !== 'ACTIVE')

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
+import { hasStopped, phaseOf } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { GroupActivity } from '../../tasks/groups/group-activity.ts'
 import type { LinkSchemas } from '../../tasks/schemas/link-schemas.ts'
@@ -55,7 +56,6 @@ export const cutoverQueue = (linkId: string): string => `cutover/${linkId}`
 /** A fault that waiting cannot fix. The cutover rolls back at once. */
 export class CutoverFailure extends Error {}
 
-export const hasBegunToStop = ({ state, stopping }: MirrorRecord): boolean =>
-  state === 'PENDING_STOPPED' || state === 'STOPPED' || stopping !== undefined
+export const hasBegunToStop = (record: MirrorRecord): boolean => phaseOf(record) === 'promoting' || hasStopped(record)
 
 export const sourceTopicsOf = ({ mirrors }: CutoverLink): string[] => mirrors.map(({ sourceTopic }) => sourceTopic)

@@ -3,12 +3,13 @@
 import { listed } from '../../../core/listed.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
+import { isRunning } from '../../state/records/mirror-phase.ts'
 import type { CutoverLink } from './cutover-link.ts'
 
 /** Topics with the same blocker share a finding. */
 export function schemaBlockers({ schemas, mirrors }: CutoverLink): Finding[] {
   if (!schemas.isEnabled) return []
-  const running = mirrors.filter(({ state, stopping }) => state !== 'STOPPED' && !stopping)
+  const running = mirrors.filter(isRunning)
   const byBlocker = Map.groupBy(running, ({ sourceTopic }) => schemas.status.blockerOf(sourceTopic)?.message)
   return [...byBlocker].flatMap(([blocker, same]) =>
     blocker === undefined

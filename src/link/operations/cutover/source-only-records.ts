@@ -6,14 +6,14 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
 import { firstSourceRecord } from '../../comparison/source-record.ts'
 import { comparedAt } from '../../ports/index.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { CutoverLink } from './cutover-link.ts'
 
 export async function checkSourceOnly(link: CutoverLink): Promise<Finding[]> {
-  const findings = await mapAll(link.mirrors.filter(isComparable), record =>
+  const findings = await mapAll(link.mirrors.filter(hasRemotePrimary), record =>
     // The comparison of the records reports a cluster that cannot be read, and the promote waits for it.
     sourceOnly(link, record).catch(error => [
       finding('INFO', record.mirrorTopic, `Whether the source has older records is unknown: ${messageOf(error)}`),

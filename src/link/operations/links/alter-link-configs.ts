@@ -4,7 +4,6 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { AlterLinkOptions, AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
@@ -12,6 +11,7 @@ import { checkSetChanges } from '../../consistency/cut-guards.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type AcceptingContext, acceptOwnRetention } from '../mirrors/accept-log-starts.ts'
 import { deletionWarnings } from '../mirrors/retention-change.ts'
@@ -46,7 +46,7 @@ export async function alterLinkConfigs(
     changesTo(link).some(({ name }) => CONNECTION_KEY.test(name))
   const refusal = isTried && (await connectionError(context, { name: link.name, configs: altered.configs }))
   const synced = copiedTopicConfigs(altered.configs)
-  const mirrors = context.desired.mirrorsOf(link.linkId).filter(isComparable)
+  const mirrors = context.desired.mirrorsOf(link.linkId).filter(hasRemotePrimary)
   const deletions = (await mapAll(mirrors, record => deletionWarnings(context, record, { synced }))).flat()
   if (!options.validateOnly) {
     const keepsSourceRecords = (record: MirrorRecord): boolean =>

@@ -13,6 +13,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { FailoverRecord } from '../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import {
@@ -24,7 +25,6 @@ import {
   ownedAclKey,
   recoveryKey,
 } from '../../state/records/state-key.ts'
-import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { isInRetryWindow } from '../../views/retry-window-view.ts'
@@ -149,7 +149,7 @@ const lockedWarning = ({ subjects, reason }: Unreleased): string =>
 
 async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
   await readSourceRetention(context, link, topics)
-  const mirrors = topics.flatMap(topic => context.desired.mirror(link.linkId, topic) ?? []).filter(holdsSourceLog)
+  const mirrors = topics.flatMap(topic => context.desired.mirror(link.linkId, topic) ?? []).filter(hasSourceOffsets)
   const risks = await mapAll(mirrors, async mirror => (await retentionAtRisk(context, mirror)).retentionBytesAtRisk)
   const bytes = risks.reduce((sum: number, one) => sum + (one ?? 0), 0)
   const unknown = mirrors.filter((_, index) => risks[index] === undefined).map(({ mirrorTopic }) => mirrorTopic)

@@ -7,12 +7,12 @@ import { leavingText, membersText } from '../../../core/vocabulary/group-members
 import type { MovedGroup } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
 import type { GroupOffset, SourceCluster, SourceGroup } from '../../ports/index.ts'
 import { isShareGroup } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import { readStableOffsets } from '../../tasks/groups/stable-offsets.ts'
 import { sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews } from '../../views/group-view.ts'
@@ -51,7 +51,7 @@ export async function moveGroup(context: Context, link: string, group: string): 
     context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
   const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
   if (mirrored.length === 0) throw refuse('the source has no offsets of it in the running mirrors of the link')
-  const mirrors = context.desired.mirrorsOf(linkId).filter(isComparable)
+  const mirrors = context.desired.mirrorsOf(linkId).filter(hasRemotePrimary)
   const compared = { source: runtime.source, destination: context.destination, signal: AbortSignal.timeout(TIMEOUT_MS) }
   const [skip] = await compareGroups(compared, mirrors, [{ groupId: group, offsets: mirrored }]).catch(error =>
     Promise.reject(wait(error.message)),

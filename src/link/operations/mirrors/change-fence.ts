@@ -5,8 +5,9 @@
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { FenceKind } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { isBecomingMirror, isFenced, isReleased } from '../../state/fenced-mirror.ts'
+import { isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
+import { isEstablished } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { keptFenceAcls, operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 
@@ -22,8 +23,7 @@ export function wantedFence(
   const wanted = forwardsProduce(link.configs) ? 'forwarding' : 'standard'
   if (wanted === (record.fence ?? 'standard') || desired.problemOf(record.linkId) !== undefined) return undefined
   if (isReleased(destination.fence, record)) return undefined
-  const isSettled = isFenced(record) && !record.stopping && !isBecomingMirror(record)
-  return isSettled && destination.topicById(record.topicId) ? wanted : undefined
+  return isEstablished(record) && destination.topicById(record.topicId) ? wanted : undefined
 }
 
 /** The caller holds the mirror's queue, so no stop removes the fence meanwhile. Safe to repeat. */

@@ -9,10 +9,11 @@ import type { AlterMirrorRow, GroupOffsetAge } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { groupsOf } from '../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { type GroupComparison, type GroupsBehind, groupsBehind } from '../../tasks/groups/group-offsets-sync.ts'
 import { rewindReason, skipReason } from '../../tasks/groups/plan-group.ts'
-import { holdsSourceLog, sourcePartitions } from '../../tasks/groups/synced-topics.ts'
+import { sourcePartitions } from '../../tasks/groups/synced-topics.ts'
 
 type Context = Pick<
   OperationContext,
@@ -125,7 +126,7 @@ export function groupGuard(
   const read = async (): Promise<(topic: string) => string | undefined> => {
     const unbegun = topics.filter(topic => {
       const record = desired.mirror(linkId, topic)
-      return holdsSourceLog(record) && record?.state !== 'PENDING_SYNCHRONIZE'
+      return hasSourceOffsets(record) && record?.state !== 'PENDING_SYNCHRONIZE'
     })
     const untilMs = clock.monotonicMs() + COORDINATOR_WAIT_MS
     const compared = await retryUntil({ clock, untilMs }, async () => {

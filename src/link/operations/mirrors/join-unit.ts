@@ -5,9 +5,9 @@
  */
 import { createHash } from 'node:crypto'
 import type { Uuid } from '../../../core/uuid.ts'
+import { hasStopped } from '../../state/records/mirror-phase.ts'
 import { type MirrorRecord, UNIT_ID_PREFIX } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../../tasks/engine-parts.ts'
-import { hasStopped } from '../../tasks/promotion/promotion-units.ts'
 
 /** Called when the request accepts a topic. Resolves to a function that gives the `together` field for its record. */
 export type JoinUnit = () => Promise<(record: MirrorRecord) => readonly string[]>

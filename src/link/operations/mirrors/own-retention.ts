@@ -7,8 +7,9 @@ import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigsOf } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { isFenced, isReleased } from '../../state/fenced-mirror.ts'
+import { isReleased } from '../../state/fenced-mirror.ts'
 import { withConfigs } from '../../state/mirror-topic-configs.ts'
+import { isSettled } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
 import { acceptOwnRetention } from './accept-log-starts.ts'
@@ -16,10 +17,6 @@ import { acceptOwnRetention } from './accept-log-starts.ts'
 type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'clock' | 'logger' | 'topicConfigs'>
 
 const LONG_MAX = 2n ** 63n - 1n
-
-/** A transition may have read the values that it releases the topic with, so a later change would be lost. */
-const isSettled = (record: MirrorRecord): boolean =>
-  isFenced(record) && !record.stopping && ['ACTIVE', 'PAUSED', 'FAILED'].includes(record.state)
 
 function settledMirror({ desired, destination }: Context, topic: string): MirrorRecord | undefined {
   const found = destination.topic(topic)
@@ -69,7 +66,12 @@ export async function alterOwnRetention(
     requireOwn()
     const copiedRetention = topicConfigs.copiedRetention(now, { configs: changes })
     const changed = { ...withConfigs(now, destination.fence ? [...changes] : []), copiedRetention }
-    return withHistory(changed, { event: 'retention-changed', reason, timeMs: context.clock.nowMs() })
+    return withHistory(changed, {
+      event: 'retention-changed',
+      retentionKeys: [...changes.keys()],
+      reason,
+      timeMs: context.clock.nowMs(),
+    })
   })
   if (endsLimit) await acceptOwnRetention(context, [record])
 }

@@ -19,8 +19,8 @@ import {
   requireRunning,
 } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
+import { isFollowing } from '../../state/records/mirror-phase.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
-import { followsSource } from '../../state/records/mirror-topic-state.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
 import { acceptLogStarts } from './accept-log-starts.ts'
 import { ACCEPT_FILLERS, type Deleted, deletedAtSource, fillersFor, needsConsent } from './overtaken-mirror.ts'
@@ -70,8 +70,7 @@ export async function resumeMirror(context: Context, id: MirrorId, options: Opti
 
 /** A mirror that lacks records keeps running, so there may be nothing to resume. */
 function onlyAccepts({ changes }: Context, id: MirrorId, { acceptMissingRecords = false }: Options): boolean {
-  const { state, held, stopping } = changes.current(id)
-  return acceptMissingRecords && followsSource(state) && !held && !stopping
+  return acceptMissingRecords && isFollowing(changes.current(id))
 }
 
 async function acceptDeletions(context: Context, record: MirrorRecord, options: Options): Promise<void> {

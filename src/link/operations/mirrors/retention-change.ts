@@ -6,10 +6,10 @@ import { counted } from '../../../core/counted.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { keepsLess, type MirrorRetention, type RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
 import { retentionText } from '../../config/mirror-retention.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { RetentionChange } from '../../state/mirror-topic-configs.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 export type RetentionChangeContext = Pick<
@@ -27,7 +27,7 @@ export async function deletionWarnings(
 ): Promise<Warning[]> {
   const before = context.topicConfigs.retentionOf(record)
   const after = context.topicConfigs.retentionOf(record, change)
-  if (!isComparable(record) || !mayDeleteMore(before, after)) return []
+  if (!hasRemotePrimary(record) || !mayDeleteMore(before, after)) return []
   const amount = await withDeadline(context.clock, COUNT_MS, async signal => {
     const [now, then] = await Promise.all([
       deletable(context, record, before, signal),
@@ -54,7 +54,7 @@ export async function previewRetention(
   change: RetentionChange,
 ): Promise<Warning[]> {
   const topicId = context.destination.topic(topic)?.topicId
-  const record = topicId && [...context.desired.mirrorsOfTopic(topicId)].find(isComparable)
+  const record = topicId && [...context.desired.mirrorsOfTopic(topicId)].find(hasRemotePrimary)
   return record ? await deletionWarnings(context, record, change) : []
 }
 

@@ -14,6 +14,7 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { adoptRestored, takeoverOf } from '../../state/abilities.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
+import { phaseOf } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
 import { settleGroups } from '../../tasks/groups/settle-groups.ts'
 import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
@@ -72,8 +73,8 @@ export function assertConsent({ topic, recopy }: RestorePlan, consent: RecopyCon
   if (reason) throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
 }
 
-export const isRestoring = ({ state, stopping }: MirrorRecord): boolean =>
-  stopping === undefined && (state === 'PENDING_SETUP_FOR_RESTORE' || state === 'PENDING_RESTORE')
+export const isRestoring = (record: MirrorRecord): boolean =>
+  record.state === 'PENDING_SETUP_FOR_RESTORE' || phaseOf(record) === 'truncating'
 
 export const awaitsExport = ({ state, restore, reversal }: MirrorRecord): boolean =>
   state === 'PENDING_SETUP_FOR_RESTORE' &&

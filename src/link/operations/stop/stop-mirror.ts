@@ -181,7 +181,7 @@ async function prepareHandOver(
   const ofMarkers = await phase.once(passEndMarkers, context, { ...id, endOffsets })
 
   const warnings = [
-    ...coded('RECORDS_LOST', ...firstLosses(lossesOf(context.changes.current(id)))),
+    ...coded('RECORDS_LOST', ...firstLosses(context.changes.current(id).milestones.stopLosses)),
     ...cutWarnings(action === 'failover' ? consistencyOf(context, context.changes.current(id)) : undefined),
     ...prepared.warnings,
     ...coded('GROUPS_NOT_SYNCED', ...ofGroups),
@@ -221,12 +221,6 @@ async function prepareHandOver(
   )
   return handOver
 }
-
-/** What the stop has given up because the Kafka brokers had lost records. */
-const lossesOf = ({ history, stopping }: MirrorRecord): string[] =>
-  history.flatMap(({ event, reason, timeMs }) =>
-    event === 'lost_replicas' && timeMs >= (stopping?.sinceMs ?? 0) ? reason : [],
-  )
 
 /** Waits for writes that the link's syncs, or an earlier link coordinator, began before the stop was recorded. */
 async function awaitWritesInFlight(

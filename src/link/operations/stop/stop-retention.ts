@@ -15,8 +15,8 @@ import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { holdsSourceLog } from '../../tasks/groups/synced-topics.ts'
 import type { ActionResult } from './mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>
@@ -31,7 +31,7 @@ export async function readSourceRetention(
   topics: readonly string[],
 ): Promise<void> {
   const { source, status, health, configs: ofLink } = context.runtime(linkId) ?? {}
-  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
+  const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(hasSourceOffsets)
   if (
     !source ||
     !status ||

@@ -2,12 +2,13 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import { MISSING_RECORDS_REMEDY } from '../../comparison/compare-records.ts'
-import { isComparable, type OwnRetention } from '../../comparison/expected-records.ts'
+import type { OwnRetention } from '../../comparison/expected-records.ts'
 import { mayHaveReached } from '../../comparison/size-retention.ts'
 import { firstSourceRecord } from '../../comparison/source-record.ts'
 import { OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import { CommittedEnd } from '../../mirror/partition/committed-end.ts'
 import { comparedAt, type Destination, type LogComparison, type ReadableLog } from '../../ports/index.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { End } from './cleaned-keys.ts'
 import type { Difference } from './compare-batch-pair.ts'
@@ -139,7 +140,7 @@ class PartitionVerification {
   async #missingRecord({ source, mirror }: Bounds): Promise<Difference | undefined> {
     const { destination, ownRetention } = this.#mirror
     const record = this.#record()
-    if (ownRetention() || !isComparable(record)) return undefined
+    if (ownRetention() || !hasRemotePrimary(record)) return undefined
     const { partition, from = 0, to = mirror.from } = this.#requested
     const range = {
       topic: record.sourceTopic,

@@ -6,8 +6,8 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { type NameFilter, parsePublishedFilters } from '../../config/name-filters.ts'
 import type { Destination } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
+import { hasRemotePrimary, isStopping } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { peerOf } from './peer-link.ts'
 import type { SourceStatusView } from './source-chain.ts'
 import { isMirroring, type LinkStatus, type MirrorStatus } from './status-records.ts'
@@ -29,10 +29,6 @@ export interface LinkedTopic {
    */
   readonly isLeftOver: boolean
 }
-
-/** A stop cannot be undone once it is recorded, so the source is no longer the primary from then on. */
-export const hasRemotePrimary = ({ state, stopping }: MirrorRecord): boolean =>
-  state !== 'STOPPED' && stopping === undefined && !isOrdinaryLog(state)
 
 interface Parts {
   readonly desired: Pick<DesiredState, 'link' | 'mirrorsOf'>
@@ -112,7 +108,7 @@ function linkedTopics(
     }
     // The record of a stopped mirror outlives its topic.
     if (!destination.topic(name)) return []
-    const isDeposed = peer?.state === 'STOPPED' && !record?.stopping && peer.stateTimeMs > (record?.stateTimeMs ?? 0)
+    const isDeposed = peer?.state === 'STOPPED' && !isStopping(record) && peer.stateTimeMs > (record?.stateTimeMs ?? 0)
     return {
       name,
       primary: 'local',

@@ -7,6 +7,7 @@ import type { MirrorState } from '../../api/engine-api.ts'
 import { cutEndingFields } from './cut-record.ts'
 import { failoverFields, recoveryChoiceFields, splitWriterFields } from './failover-record.ts'
 import { failoverReportFields } from './failover-report-record.ts'
+import { milestoneFields, milestonesIn } from './mirror-history.ts'
 import type { MirrorRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
 import {
@@ -119,6 +120,7 @@ const table = message({
       { tag: 11 },
     ),
     failover: optional(failoverFields, { tag: 12 }),
+    milestones: optional(milestoneFields, { tag: 13 }),
   },
 })
 
@@ -165,6 +167,7 @@ export function decodeMirrorRecord(
     ...value
   } = others
   const knownAcls = operatorAcls.filter(name => name === 'allow' || name === 'deny')
+  const history = value.history.map(change => ({ ...change, state: storedState(change.state) }))
   const stopping = {
     sinceMs: stoppingSinceMs,
     keepsRetention: stoppingKeepsRetention,
@@ -189,7 +192,8 @@ export function decodeMirrorRecord(
       ...(splitWriters.length > 0 && { splitWriters }),
       ...(hasUnknownWriters && { hasUnknownWriters }),
     })),
-    history: value.history.map(change => ({ ...change, state: storedState(change.state) })),
+    history,
+    milestones: value.milestones ?? milestonesIn(history, stoppingAction === undefined ? undefined : stoppingSinceMs),
     ...(fence !== '' && { fence: known('write fence', ['changing', 'forwarding'], fence) }),
     ...(knownAcls.length > 0 && { operatorAcls: knownAcls }),
     ...(promoteHold && { promoteHold }),

@@ -7,6 +7,7 @@ import type { FenceAcl } from '../../ports/index.ts'
 import type { CutEnding } from './cut-record.ts'
 import type { FailoverRecord, RecoveryChoice, SplitWriter } from './failover-record.ts'
 import type { FailoverReportRecord } from './failover-report-record.ts'
+import type { Milestones, StateChange } from './mirror-history.ts'
 
 /** A partition that does not follow its source any more, and why. */
 export interface PartitionFailure {
@@ -41,14 +42,6 @@ export interface StopPointRecord {
   readonly splitWriters?: readonly SplitWriter[]
   /** `splitWriters` may be incomplete. */
   readonly hasUnknownWriters?: true
-}
-
-/** One entry of the history, newest last. */
-export interface StateChange {
-  readonly state: MirrorState
-  readonly event: string
-  readonly reason: string
-  readonly timeMs: number
 }
 
 /** A failure of the whole topic that is retried, and since when (wall clock: it survives restarts). */
@@ -232,6 +225,8 @@ export interface MirrorRecord {
   readonly failoverReport?: FailoverReportRecord
   /** Of the last failover, if the mirror belonged to a consistency set. */
   readonly cutEnding?: CutEnding | undefined
+  readonly milestones: Milestones
+  /** Only for display. It is bounded, so no decision may depend on it. */
   readonly history: readonly StateChange[]
 }
 
@@ -246,18 +241,6 @@ export const forwardingKeyOf = ({ topicId, convertedMs }: Pick<MirrorRecord, 'to
 export const UNIT_ID_PREFIX = 'unit:'
 
 export const isUnitId = (entry: string): boolean => entry.startsWith(UNIT_ID_PREFIX)
-
-/** Entries of the history that are kept. */
-const historyMax = 100
-
-export const lastLostTombstone = (history: readonly StateChange[]): StateChange | undefined =>
-  history.findLast(({ event }) => event === 'lost_tombstone')
-
-/** The last lost tombstone stays in a full history, because a consistency set must not forget it. */
-export function historyWith(history: readonly StateChange[], change: StateChange): StateChange[] {
-  const all = [...history, change]
-  return all.length <= historyMax ? all : all.toSpliced(all[0] === lastLostTombstone(all) ? 1 : 0, 1)
-}
 
 /** The partitions that failed because of foreign records, or because they were reassigned away from the nodes. */
 export const disturbedPartitions = ({ failures }: MirrorRecord): number[] =>

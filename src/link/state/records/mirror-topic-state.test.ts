@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import {
   allowedActions,
   followsSource,
-  holdsMirrorLog,
+  hasMirrorLog,
   isWritable,
   type MirrorTopicEvent,
   type MirrorTopicState,
@@ -65,9 +65,9 @@ test('only STOPPED and none are writable', () => {
 
 test('fetching states are those that are not at rest, and they all hold a mirror log', () => {
   deepEqual(states.filter(followsSource), ['ACTIVE', 'PENDING_SYNCHRONIZE', 'PENDING_STOPPED'])
-  for (const state of states.filter(followsSource)) ok(holdsMirrorLog(state))
+  for (const state of states.filter(followsSource)) ok(hasMirrorLog(state))
   deepEqual(
-    states.filter(state => !holdsMirrorLog(state)),
+    states.filter(state => !hasMirrorLog(state)),
     ['none', 'PENDING_MIRROR', 'PENDING_SETUP_FOR_RESTORE', 'STOPPED'],
   )
 })

@@ -173,7 +173,7 @@ export const isOrdinaryLog = (state: MirrorTopicState): boolean =>
   state === 'PENDING_MIRROR' || state === 'PENDING_SETUP_FOR_RESTORE'
 
 /** True if the log is a mirror's. Its open transactions are then the source's, and a failover must abort them. */
-export function holdsMirrorLog(state: MirrorTopicState): boolean {
+export function hasMirrorLog(state: MirrorTopicState): boolean {
   switch (state) {
     case 'ACTIVE':
     case 'PAUSED':

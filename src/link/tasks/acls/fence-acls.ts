@@ -12,7 +12,8 @@ import {
 } from '../../ports/index.ts'
 import { allowEveryone, denyWrites, isWriteBlock } from '../../ports/write-block-acls.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
-import { admitsWriters, isFenced, isReleased } from '../../state/fenced-mirror.ts'
+import { admitsWriters, isReleased } from '../../state/fenced-mirror.ts'
+import { isFenced } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 const TOPIC = 2

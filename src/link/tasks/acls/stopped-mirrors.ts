@@ -4,6 +4,7 @@
  */
 import type { Uuid } from '../../../core/uuid.ts'
 import { isInProgress } from '../../state/records/cutover-record.ts'
+import { hasRemotePrimary, isCatchingUp } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 
@@ -37,11 +38,9 @@ export function stoppedMirrors({ desired, destination }: Parts, linkId: Uuid): S
   return [...topicIds].flatMap(topicId => {
     const topic = destination.topicById(topicId)?.name
     const records = [...desired.mirrorsOfTopic(topicId)]
-    if (topic === undefined || (records.some(isRunning) && !inCutover.has(topic))) return []
+    if (topic === undefined || (records.some(staysMirror) && !inCutover.has(topic))) return []
     return { topic, isPending: records.some(({ state }) => state !== 'STOPPED') }
   })
 }
 
-/** A restore or reverse of a stopped mirror does not count while it can still end in STOPPED by itself. */
-const isRunning = ({ state, stopping }: MirrorRecord): boolean =>
-  stopping === undefined && ['ACTIVE', 'PAUSED', 'FAILED', 'PENDING_RESTORE'].includes(state)
+const staysMirror = (record: MirrorRecord): boolean => hasRemotePrimary(record) && !isCatchingUp(record)

@@ -8,8 +8,8 @@ import { abortable } from '../../../core/async/abort.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
 import type { StoredCommit } from '../../state/records/group-offsets-record.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { inWaves } from '../group-waves.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { kindOf } from './group-kinds.ts'
@@ -17,7 +17,7 @@ import type { GroupOffsetsParts } from './group-offsets-sync.ts'
 import type { GroupOffsetStatus } from './group-sync-states.ts'
 import { type LogStates, logsOf } from './groups-to-sync.ts'
 import { clampedOffset, placeText, replicatedEnd, type WantedOffset } from './plan-group.ts'
-import { holdsSourceLog, localMirrors, type SyncedTopics } from './synced-topics.ts'
+import { localMirrors, type SyncedTopics } from './synced-topics.ts'
 import { needsRenewal, writeGroup } from './write-group.ts'
 
 /** A quarter of the shortest `offsets.retention.minutes`. */
@@ -43,7 +43,7 @@ export async function keepGroupOffsets(
   const topics: SyncedTopics = {
     ...localMirrors(parts, mirrors),
     // A failed partition takes no new commits, but keeps those from before the failure.
-    isSynced: topic => names.has(topic) && holdsSourceLog(desired.mirror(linkId, topic)),
+    isSynced: topic => names.has(topic) && hasSourceOffsets(desired.mirror(linkId, topic)),
   }
   const isDue = (row: GroupOffsetStatus) =>
     checksAll ||
@@ -108,9 +108,8 @@ function isListed({ desired, linkId, filters, clock, stateMaxAgeMs }: UpkeepPart
 }
 
 /** A commit refers to other records if it was read before the topic was recreated, or before it was last writable. */
-function refersTo({ timeMs }: StoredCommit, { createdTimeMs, history }: MirrorRecord): boolean {
-  const writable = history.findLast(({ state }) => state === 'STOPPED' || isOrdinaryLog(state))
-  return timeMs >= createdTimeMs && (writable === undefined || timeMs > writable.timeMs)
+function refersTo({ timeMs }: StoredCommit, { createdTimeMs, milestones }: MirrorRecord): boolean {
+  return timeMs >= createdTimeMs && timeMs > milestones.ownLogMs
 }
 
 /** Adds a row for each commit that an earlier link coordinator stored. */
@@ -135,7 +134,7 @@ function loadStoredCommits(parts: UpkeepParts): void {
         state: 'STALE',
         reason,
       }
-      if (group.startsWith(groupPrefix) && holdsSourceLog(desired.mirror(linkId, topic)) && isListed(parts, row))
+      if (group.startsWith(groupPrefix) && hasSourceOffsets(desired.mirror(linkId, topic)) && isListed(parts, row))
         states.set(row)
     }
 }

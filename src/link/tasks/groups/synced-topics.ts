@@ -1,6 +1,7 @@
 /** Selects the topics whose group offsets a link syncs: its mirrors, and the local topics that the peer mirrors. */
 
 import type { Uuid } from '../../../core/uuid.ts'
+import type { MirrorState } from '../../../core/vocabulary/mirror-states.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { TopicType } from '../../config/name-filters.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
@@ -9,7 +10,9 @@ import type { StatusContents } from '../../remote/status/status-contents.ts'
 import type { MirrorStatus } from '../../remote/status/status-records.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { followsSource } from '../../state/records/mirror-topic-state.ts'
 import { queryTopics } from '../query-topics.ts'
 
 /** One topic of this cluster with its counterpart. */
@@ -53,7 +56,10 @@ export function localMirrors(
     isSynced: (topic, partition) => {
       const record = desired.mirror(linkId, topic)
       return (
-        record !== undefined && topicIds.has(record.topicId) && holdsSourceLog(record) && !hasFailed(record, partition)
+        record !== undefined &&
+        topicIds.has(record.topicId) &&
+        hasSourceOffsets(record) &&
+        !hasFailed(record, partition)
       )
     },
     // Commits name a topic without its id. Those in a recreated source topic refer to records that the mirror lacks.
@@ -74,16 +80,9 @@ export function localMirrors(
 export const sourcePartitions = (mirrors: readonly MirrorRecord[]): Map<string, number> =>
   new Map(mirrors.map(({ sourceTopic, startOffsets }) => [sourceTopic, startOffsets.length]))
 
-/** Whether the topic is a mirror that is neither stopping nor still being turned into one. */
-export const holdsSourceLog = (record: MirrorRecord | undefined): boolean =>
-  record !== undefined && record.stopping === undefined && meaningful.has(record.failedFrom ?? record.state)
-
 /** The source's log may have diverged from a failed partition, so its newer offsets mean nothing here. */
 export const hasFailed = ({ failures }: MirrorRecord, partition: number): boolean =>
   failures.some(failure => failure.partition === partition)
-
-/** The states in which a mirror holds only its source's records, so that an offset means the same on both clusters. */
-const meaningful: ReadonlySet<string> = new Set(['ACTIVE', 'PAUSED', 'PENDING_SYNCHRONIZE', 'PENDING_STOPPED'])
 
 /**
  * The local topics that the peer mirrors, whose offsets are synced back from there. `again` rereads the peer's status,
@@ -130,7 +129,9 @@ function mirroredThere(
 ): readonly MirroredThere[] {
   const found = (mirror: MirrorStatus): readonly MirroredThere[] => {
     const [source] = mirror.chain
-    if (mirror.linkId !== linkId || !meaningful.has(mirror.state)) return []
+    // The peer's status does not say which partitions have failed, and their offsets may refer to other records.
+    const isExact = mirror.state === 'PAUSED' || followsSource(mirror.state as MirrorState)
+    if (mirror.linkId !== linkId || !isExact) return []
     if (source?.clusterId !== destination.clusterId) return []
     const topic = destination.topic(source.topic)
     if (!topic || !isSameTopicId(topic.topicId, source.topicId) || !isOrdinary(desired, topic.topicId)) return []

@@ -1,4 +1,6 @@
 /** Groups the mirrors with a pending promote into units that stop together, and finds what blocks each unit. */
+
+import { hasStopped, phaseOf } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 export interface PromotionUnit {
@@ -9,8 +11,7 @@ export interface PromotionUnit {
 }
 
 /** True if a promote was requested and is not decided yet. */
-export const isPromoted = (record: MirrorRecord): boolean =>
-  record.state === 'PENDING_STOPPED' && record.stopping === undefined
+export const isPromoted = (record: MirrorRecord): boolean => phaseOf(record) === 'promoting'
 
 /** Mirrors that share a unit id or name each other, directly or through others, are one unit. */
 export function promotionUnits(mirrors: readonly MirrorRecord[]): PromotionUnit[] {
@@ -32,8 +33,6 @@ export function promotionUnits(mirrors: readonly MirrorRecord[]): PromotionUnit[
   }
   return units
 }
-
-export const hasStopped = (record: MirrorRecord): boolean => record.state === 'STOPPED' || record.stopping !== undefined
 
 /** An undirected graph of topics and unit ids. */
 function neighbours(mirrors: readonly MirrorRecord[]): ReadonlyMap<string, ReadonlySet<string>> {

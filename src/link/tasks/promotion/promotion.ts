@@ -17,7 +17,7 @@ import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
 import { holdAgain, isNearlyCaughtUp, releaseIfOverdue } from './promote-hold.ts'
-import { type PromotionUnit, promotionUnits } from './promotion-units.ts'
+import { isPromoted, type PromotionUnit, promotionUnits } from './promotion-units.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
 
@@ -144,7 +144,7 @@ async function decide(
     checks.map(({ record }) => record),
     record => {
       const check = byTopic.get(record.topicId)
-      if (!check || record.state !== 'PENDING_STOPPED' || record.stopping) return undefined
+      if (!check || !isPromoted(record)) return undefined
       // The check says nothing about a write that is forwarded after it.
       if (forwardsWhileWaiting(record)) return undefined
       if (record.startOffsets.length !== check.logs.length) return undefined

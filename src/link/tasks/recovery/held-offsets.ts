@@ -5,8 +5,8 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import type { OpenTransaction, ReadableLog } from '../../ports/index.ts'
+import { isEstablished } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { holdsMirrorLog } from '../../state/records/mirror-topic-state.ts'
 import type { EngineParts } from '../engine-parts.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'destination'>
@@ -25,10 +25,6 @@ const NOTHING: PartitionEnd = { offset: 0, leaderEpoch: -1 }
  */
 const reaches = (held: PartitionEnd, end: PartitionEnd): boolean =>
   end.offset === 0 || (end.offset <= held.offset && end.leaderEpoch <= held.leaderEpoch)
-
-/** A stop aborts the open transactions, which then look complete. */
-const isReadable = ({ stopping, state, restore }: MirrorRecord): boolean =>
-  !stopping && holdsMirrorLog(state) && !restore
 
 export class HeldOffsets {
   readonly #parts: Parts
@@ -50,7 +46,7 @@ export class HeldOffsets {
 
   /** Reads the logs that are not known to hold all of these ends. Never rejects. */
   async refresh(record: MirrorRecord, wanted: readonly (readonly PartitionEnd[])[]): Promise<void> {
-    if (!isReadable(record)) return
+    if (!isEstablished(record)) return
     const known = this.#known.get(record) ?? []
     this.#known.set(record, known)
     await mapAll([...record.startOffsets.keys()], async partition => {
@@ -74,7 +70,7 @@ export class HeldOffsets {
     const isValid = ([partition, end]: [number, PartitionEnd]): boolean =>
       end.leaderEpoch <= this.#validatedEpoch(record, partition) &&
       !record.failures.some(failure => failure.partition === partition)
-    return isReadable(record) && partitions.every(isValid) ? partitions.map(([partition]) => partition) : undefined
+    return isEstablished(record) && partitions.every(isValid) ? partitions.map(([partition]) => partition) : undefined
   }
 
   /** The end of what a failover would keep of the partition, and the transactions that it would abort. */

@@ -31,7 +31,7 @@ export type Offsets = ReadonlyMap<Uuid, readonly PartitionEnd[]>
 interface Round extends RecoveryRound {
   readonly lagging: Set<Uuid>
   /** Of the lagging mirrors that can still reach them. `skippedMs` is the mirror's last skip before the round. */
-  readonly ends: Map<Uuid, { readonly offsets: readonly PartitionEnd[]; readonly skippedMs: number | undefined }>
+  readonly ends: Map<Uuid, { readonly offsets: readonly PartitionEnd[]; readonly skippedMs: number }>
   /** The members that a failover's round did not read. They lack it, but do not hold the recovery point back. */
   readonly omitted: ReadonlySet<Uuid>
   /** The ends of the progress topics, which were read first. */
@@ -192,7 +192,7 @@ export class RecoveryPoints {
       onEnds: (record, offsets) => {
         onEnds?.(record, offsets)
         if (!this.#held.holds(record, offsets)) term.unsaved = 'change'
-        round.ends.set(record.topicId, { offsets, skippedMs: lastSkipMs(record) })
+        round.ends.set(record.topicId, { offsets, skippedMs: record.milestones.skippedMs })
       },
     })
     const unlisted = await listing
@@ -259,7 +259,7 @@ export class RecoveryPoints {
       const { topicId, linkId, mirrorTopic } = record
       const pending = term.rounds.flatMap(round => {
         const { offsets, skippedMs } = round.ends.get(topicId) ?? {}
-        return offsets && round.isChecked && skippedMs === lastSkipMs(record)
+        return offsets && round.isChecked && skippedMs === record.milestones.skippedMs
           ? { round, timeMs: round.timeMs, ends: offsets }
           : []
       })
@@ -313,7 +313,7 @@ export class RecoveryPoints {
       const ends = round.ends.get(topicId)
       if (!ends) continue
       // The source has deleted records that a group of this round had yet to read. Their output may be newer.
-      if (ends.skippedMs !== lastSkipMs(before)) round.ends.delete(topicId)
+      if (ends.skippedMs !== before.milestones.skippedMs) round.ends.delete(topicId)
       else if (this.#held.holds(before, ends.offsets)) this.#reach(term, round, topicId)
     }
   }
@@ -357,9 +357,5 @@ export class RecoveryPoints {
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
   state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)
 
-export const wasFailedOver = ({ history, stateTimeMs, reversal }: MirrorRecord): boolean =>
-  !reversal && history.some(({ event, timeMs }) => event === 'failover' && timeMs === stateTimeMs)
-
-/** When the source's retention last overtook the mirror. */
-export const lastSkipMs = ({ history }: MirrorRecord): number | undefined =>
-  history.findLast(({ event }) => event === 'out_of_range')?.timeMs
+export const wasFailedOver = ({ milestones, stateTimeMs, reversal }: MirrorRecord): boolean =>
+  !reversal && milestones.failoverMs === stateTimeMs

@@ -8,13 +8,13 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import type { ReadableLog } from '../../ports/index.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
+import { isCatchingUp } from '../../state/records/mirror-phase.ts'
 import { isUnitId, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
 import { openLogs, peerBlocker, peerReversal, type ReversalParts, report, topicOf } from './reversal-parts.ts'
 
 /** A reverse that is not decided yet. */
-export const isReversing = ({ state, reversal, stopping }: MirrorRecord): boolean =>
-  reversal !== undefined && stopping === undefined && (state === 'PENDING_SYNCHRONIZE' || state === 'PENDING_STOPPED')
+export const isReversing = (record: MirrorRecord): boolean => record.reversal !== undefined && isCatchingUp(record)
 
 export async function advanceMirror(
   parts: ReversalParts,

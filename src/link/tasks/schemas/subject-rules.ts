@@ -2,7 +2,8 @@
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelected, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import { topicOfSubject } from '../../config/schema-settings.ts'
-import { hasRemotePrimary, type PrimarySides } from '../../remote/status/primary-sides.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 
 interface LinkFacts {

@@ -3,6 +3,7 @@ import type { TaskError } from '../../api/statuses.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { DestinationAdapter, SourceCluster } from '../../ports/index.ts'
 import type { MirrorChanges } from '../../state/mirror-changes.ts'
+import { hasStopped } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
 import { queryTopics } from '../query-topics.ts'
@@ -56,8 +57,8 @@ async function grow(parts: PartitionSyncParts, record: MirrorRecord, count: numb
   )
   await destination.createPartitions(topicId, count)
   await changes.update({ linkId, mirrorTopic, topicId }, current => {
-    const isLate = current.stopping !== undefined || current.startOffsets.length !== known.length
-    if (isLate || current.state === 'STOPPED') return current
+    const isLate = hasStopped(current) || current.startOffsets.length !== known.length
+    if (isLate) return current
     const reason = `the source topic has ${count} partitions, ${added.length} more than the mirror had`
     const grown = { ...current, startOffsets: [...known, ...starts] }
     return withHistory(grown, { event: 'partitions-added', reason, timeMs: nowMs() })

@@ -7,7 +7,7 @@ import { type Condition, condition, healthReasons } from '../../../core/vocabula
 import type { TaskError } from '../../api/statuses.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { type ComparedRecords, compareRecords } from '../../comparison/compare-records.ts'
-import { isComparable } from '../../comparison/expected-records.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { GroupActivity } from '../groups/group-activity.ts'
@@ -46,7 +46,7 @@ export class RecordComparison {
   }
 
   of(mirror: MirrorRecord): readonly Condition[] {
-    return (isComparable(mirror) && this.#found.get(mirror.topicId)?.conditions) || []
+    return (hasRemotePrimary(mirror) && this.#found.get(mirror.topicId)?.conditions) || []
   }
 
   /** Reads both clusters now. Rejects if one cannot be read, and keeps the last result then. */
@@ -77,7 +77,7 @@ export class RecordComparison {
 
   /** The message of a difference with which a promote or reverse must not complete. Rejects like `compare`. */
   async blocker(link: ComparedSource, mirror: MirrorRecord, signal?: AbortSignal): Promise<string | undefined> {
-    if (!isComparable(mirror)) return undefined
+    if (!hasRemotePrimary(mirror)) return undefined
     const conditions = await this.compare(link, mirror, signal)
     const blocking = conditions.find(({ code }) => healthReasons[code].blocksPromote)
     if (blocking || conditions.length === 0) return blocking?.message
@@ -117,7 +117,7 @@ export class RecordComparison {
   }
 
   #mirrors(): MirrorRecord[] {
-    return this.#parts.desired.mirrorsOf(this.#linkId).filter(isComparable)
+    return this.#parts.desired.mirrorsOf(this.#linkId).filter(hasRemotePrimary)
   }
 }
 

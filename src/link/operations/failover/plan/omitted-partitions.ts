@@ -10,7 +10,7 @@ import { missingPartitions } from '../../../mirror/partition/missing-partitions.
 import { isSameTopicId } from '../../../mirror/partition/topic-identity.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
-import { holdsSourceLog } from '../../../tasks/groups/synced-topics.ts'
+import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import { queryTopics } from '../../../tasks/query-topics.ts'
 import type { MirrorWarnings } from './plan-warnings.ts'
 
@@ -31,7 +31,7 @@ export function findOmittedPartitions(
   request: { readonly isDrill?: boolean },
 ): SourceCheck<MirrorWarnings> {
   const link = runtime(linkId)
-  const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(holdsSourceLog)
+  const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(hasSourceOffsets)
   // Without a response, the result of the last partition sync applies.
   const counts = new Map(mirrors.map(({ mirrorTopic }) => [mirrorTopic, link?.mirror(mirrorTopic)?.sourcePartitions]))
   const read = async (): Promise<MirrorWarnings> => {

@@ -12,8 +12,8 @@ import { syncedGroups } from '../../../config/topic-rules.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import type { FailoverRecoveryRecord } from '../../../state/records/failover-record.ts'
 import type { StoredCommit, WrittenOffset } from '../../../state/records/group-offsets-record.ts'
+import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
-import { holdsSourceLog } from '../../../tasks/groups/synced-topics.ts'
 import type { RecoveryPoint } from '../../../tasks/recovery/round-list.ts'
 import { NAMED_TOPICS_MAX } from '../../../views/recovery-view.ts'
 
@@ -47,7 +47,7 @@ export const isRewindable = (
   { fence }: Context['destination'],
   record: MirrorRecord | undefined,
   partition: number,
-): boolean => record !== undefined && holdsSourceLog(record) && !fence?.isTakenAway(record.topicId, partition)
+): boolean => record !== undefined && hasSourceOffsets(record) && !fence?.isTakenAway(record.topicId, partition)
 
 /** The offsets that the link syncs, apart from those in partitions that were reassigned away from the nodes. */
 export function syncedOffsets(
@@ -89,7 +89,7 @@ export async function planRecovery(
   const ofAll = points.pointOf(mirrors)
 
   const offsets = syncedOffsets(context, linkId, previews).filter(
-    ({ own }) => names.has(own.topic) && holdsSourceLog(desired.mirror(linkId, own.topic)),
+    ({ own }) => names.has(own.topic) && hasSourceOffsets(desired.mirror(linkId, own.topic)),
   )
   // The limit is about the repeated work. The time since the source was lost adds none.
   const latestMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1), 0)
@@ -127,7 +127,7 @@ export async function planRecovery(
       const read = groupStates.endsAtSync.get(record.topicId)
       return {
         ...ofRequest,
-        setsOffsets: holdsSourceLog(record),
+        setsOffsets: hasSourceOffsets(record),
         trailsLogStart: points.trailsLogStart(record),
         endsAtSync: read && { timeMs: read.timeMs, offsets: Array.from(read.ends, end => end?.offset ?? 0) },
       }

@@ -7,8 +7,8 @@ import { syncedGroups } from '../../../config/topic-rules.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import type { FailoverRecord } from '../../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
+import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
-import { holdsSourceLog } from '../../../tasks/groups/synced-topics.ts'
 import { isFollowedProgress } from '../../../tasks/recovery/recovery-points.ts'
 import { uncoveredGroupWarnings } from '../../../tasks/recovery/uncovered-groups.ts'
 import { isRewindable, type RecoveryPlan, type RecoveryRequest } from './plan-recovery.ts'
@@ -30,7 +30,7 @@ export function unrewoundWarnings(
   const isSynced = configs && syncs ? syncedGroups(configs) : () => false
   const isSkipped = (group: string, topic: string, partition: number): boolean => {
     const record = desired.mirror(link.linkId, topic)
-    return isSynced(group) && (!holdsSourceLog(record) || isRewindable(destination, record, partition))
+    return isSynced(group) && (!hasSourceOffsets(record) || isRewindable(destination, record, partition))
   }
   const topics = new Set(request.topics)
   const ofTopics = uncoveredGroupWarnings(desired, link, { topics, point: plan?.point, isSkipped })

@@ -6,7 +6,6 @@ import { coded, type Warning } from '../../../../core/vocabulary/warnings.ts'
 import { REWIND_KEY } from '../../../config/recovery-configs.ts'
 import type { FailoverGroup, FailoverRecoveryRecord, GroupFact } from '../../../state/records/failover-record.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
-import { lastSkipMs } from '../../../tasks/recovery/recovery-points.ts'
 import { pointText } from '../../../tasks/recovery/round-list.ts'
 import { NAMED_OFFSETS_MAX } from '../../../tasks/recovery/uncovered-groups.ts'
 
@@ -107,7 +106,7 @@ const gapsOf = (topic: RecoveredTopic, pointMs: number): (string | false)[] => [
     groups => `These groups cannot return to the recovery point, as its records may have been deleted: ${groups}.`,
   ),
   hasGroup(topic, 'uncovered') &&
-    (lastSkipMs(topic.record) ?? 0) >= pointMs &&
+    topic.record.milestones.skippedMs >= pointMs &&
     `The source has deleted records of ${topic.record.mirrorTopic} since then.`,
 ]
 

@@ -11,6 +11,7 @@ import { uncheckedGapsWarning } from '../../../mirror/gaps/gap-checkpoint.ts'
 import { assertTransition, type OperationContext } from '../../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../../state/mirror-changes.ts'
 import { type FailoverRecord, storable } from '../../../state/records/failover-record.ts'
+import { hasStopped, isStopping } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../../state/transition.ts'
@@ -69,7 +70,7 @@ export async function failOverMirror(
       const record = options.useLatestOffsets ? assertTransition(context, id, 'failover') : undefined
       if (record && !record.stopping?.handOver) await decideCut(context, record, AS_REQUESTED)
       const plan = { ...options.plan, notes }
-      const isRepeated = context.changes.current(id).stopping !== undefined
+      const isRepeated = isStopping(context.changes.current(id))
       const { topicId } = await accept(context, id, { keeps, takeOver, plan })
       return finishStop(context, { ...id, topicId }, phase, isRepeated ? undefined : plan)
     }),
@@ -112,7 +113,7 @@ export async function assertStoppable(
   { destination }: Pick<FailoverContext, 'destination'>,
   record: MirrorRecord,
 ): Promise<void> {
-  if (record.stopping || record.state === 'STOPPED') return
+  if (hasStopped(record)) return
   const reason = await destination.handOver.refusal(record.topicId)
   if (reason === undefined) return
   const override = 'To accept them, fail the mirror over with --accept-fillers (accept_fillers)'
