@@ -77,13 +77,13 @@ export class BrokerClient {
   }
 
   /** Whole batches from `offset` on and below the high watermark: at least one, if one exists. */
-  async readBatches(leader: number, range: FetchRange): Promise<Buffer> {
+  async readBatches(leader: number, range: FetchRange, knownEnd = 0): Promise<Buffer> {
     const { topic, partition, offset } = range
     const fetched = await this.fetch(leader, range)
     const { records } = fetched
     if (records.length > 0) return records.subarray(0, completeBytes(records))
     const localStart = () => this.listOffset(leader, { topic, partition, timestamp: EARLIEST_LOCAL })
-    const empty = await explainEmptyFetch(fetched, { offset, localStart })
+    const empty = await explainEmptyFetch(fetched, { offset, localStart, knownEnd })
     if (empty.kind === 'no-records') return records
     throw new Error(
       `broker ${leader} returned no records of ${topic}-${partition} at offset ${offset}, ${empty.reason}`,

@@ -67,7 +67,10 @@ export interface ReadableLog {
   state(): MirrorLogState
   /** Requests the current state from the leader. */
   refresh(): Promise<MirrorLogState>
-  /** Whole batches from the one that contains `offset`: at least one, and otherwise at most `maxBytes`. */
+  /**
+   * Whole batches from the one that contains `offset`: at least one, and otherwise at most `maxBytes`. The result is
+   * empty only if no batch lies between `offset` and the log end. Rejects if the leader withholds batches.
+   */
   readBatches(range: { offset: number; maxBytes: number }): Promise<Buffer>
   /** The offset below which any broker may have compacted the log, or 0. This may read the log. */
   compactedTo(): Promise<number>

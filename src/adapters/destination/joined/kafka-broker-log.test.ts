@@ -31,7 +31,7 @@ function fixture(batches: readonly Buffer[], policy = 'delete') {
     ListOffsetsRequest: ({ replicaId, topics }: ListOffsets) => {
       const timestamp = topics[0]?.partitions[0]?.timestamp
       const latest = replicaId === -2 ? end + 4 : end
-      const offset = BigInt(timestamp === -2n ? 0 : latest)
+      const offset = BigInt(timestamp === -2n || timestamp === -4n ? 0 : latest)
       return { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, errorCode: 0, timestamp: -1n, offset }] }] }
     },
     FetchRequest: ({ topics }: Fetch) => {
@@ -84,6 +84,23 @@ test('a read fails if a client quota empties its response [quota: joined]', asyn
     FetchRequest: () => ({ throttleTimeMs: 100, responses: [] }),
   })
   await rejects(log.readBatches({ offset: 0, maxBytes: 1000 }), /no records of orders-0 at offset 0.*client quota/)
+})
+
+test('an empty response is an offset gap only if its own high watermark has reached the log end', async () => {
+  const { brokers, open } = fixture([batchAt(0, 3), batchAt(3, 2)])
+  const log = await open()
+  const readAt = (highWatermark: bigint) => {
+    const partitions = [
+      { partitionIndex: 0, errorCode: 0, highWatermark, abortedTransactions: null, records: Buffer.alloc(0) },
+    ]
+    brokers.responses.set(2, {
+      ...brokers.responses.get(2),
+      FetchRequest: () => ({ responses: [{ topic: 'orders', partitions }] }),
+    })
+    return log.readBatches({ offset: 3, maxBytes: 1000 })
+  }
+  await rejects(readAt(3n), /no records of orders-0 at offset 3, because its high watermark is 3/)
+  equal((await readAt(5n)).length, 0)
 })
 
 test('it counts as compacted where its policy says so and something is missing in it', async () => {

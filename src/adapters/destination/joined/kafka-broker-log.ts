@@ -97,10 +97,7 @@ export class KafkaBrokerLog implements KafkaLog {
   /** Reads only below the high watermark. */
   async readBatches(range: { readonly offset: number; readonly maxBytes: number }): Promise<Buffer> {
     const { client, placed, topic, partition } = this.#options
-    const batches = await client.readBatches(placed.leader, { topic, partition, ...range })
-    // Rejects while the leader withholds its high watermark: an empty response then does not prove an offset gap.
-    if (batches.length === 0) await client.highWatermark(placed.leader, topic, partition)
-    return batches
+    return await client.readBatches(placed.leader, { topic, partition, ...range }, this.#state.logEndOffset)
   }
 
   async compactedTo(): Promise<number> {

@@ -92,8 +92,12 @@ export class LeaderLog {
     return { logStartOffset, logEndOffset, producers }
   }
 
-  read(target: Target, range: { offset: number; maxBytes: number }): Promise<Buffer> {
-    return this.#options.client.brokers.readBatches(target.leader, { ...target, ...range, servedBy: 'leader' })
+  read(target: Target, range: { offset: number; maxBytes: number }, knownEnd?: number): Promise<Buffer> {
+    return this.#options.client.brokers.readBatches(
+      target.leader,
+      { ...target, ...range, servedBy: 'leader' },
+      knownEnd,
+    )
   }
 
   /** The first offset whose timestamp is at least this one. Undefined does not prove that there is none. */
@@ -141,7 +145,7 @@ export class ReplicatedLog implements NodeLog {
   }
 
   readBatches(range: { offset: number; maxBytes: number }): Promise<Buffer> {
-    return this.#log.atLeader(target => this.#log.read(target, range))
+    return this.#log.atLeader(target => this.#log.read(target, range, this.#log.state().logEndOffset))
   }
 
   async compactedTo(): Promise<number> {
