@@ -2,8 +2,8 @@
  * Infers from missing records whether a log was compacted. A replica has no other evidence of a Kafka leader's
  * cleaning.
  */
-import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 
+import { scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 export interface ReadLog {
   state(): { readonly logStartOffset: number; readonly logEndOffset: number }
   readBatches(range: { readonly offset: number; readonly maxBytes: number }): Promise<Buffer>
@@ -15,16 +15,10 @@ const READ_BYTES = 1 << 20
 export async function isThinned(log: ReadLog): Promise<boolean> {
   const { logStartOffset, logEndOffset } = log.state()
   let next = logStartOffset
-  while (next < logEndOffset) {
-    const from = next
-    for (const { baseOffset, lastOffset, lastOffsetDelta, recordCount } of batchesIn(
-      await log.readBatches({ offset: next, maxBytes: READ_BYTES }),
-    )) {
-      if (lastOffset < next) continue
-      if (baseOffset > next || recordCount <= lastOffsetDelta) return true
-      next = lastOffset + 1
-    }
-    if (next === from) return true
+  const read = (offset: number): Promise<Buffer> => log.readBatches({ offset, maxBytes: READ_BYTES })
+  for await (const { header } of scanBatches({ from: next, to: logEndOffset, read, emptyRead: 'no-more-batches' })) {
+    if (header.baseOffset > next || header.recordCount <= header.lastOffsetDelta) return true
+    next = header.lastOffset + 1
   }
-  return false
+  return next < logEndOffset
 }

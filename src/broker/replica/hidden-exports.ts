@@ -10,7 +10,7 @@ import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ExportEvidence } from '../../core/vocabulary/evidence.ts'
 import type { ExportedTail, TailExports } from '../../core/vocabulary/tail-export.ts'
-import { batchesIn, completeBytes } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { scanReads } from '../../kafka/protocol/batches/batch-scan.ts'
 import type { Replica } from './replica.ts'
 
 export interface HiddenExport extends ExportedTail {
@@ -117,18 +117,16 @@ type ExportedRange = Pick<HiddenExport, 'baseOffset' | 'endOffset'>
 /** Adds each batch to the hash. */
 async function* rangeIn(
   log: Replica['whole'],
-  { baseOffset, endOffset }: ExportedRange,
+  { baseOffset: from, endOffset: to }: ExportedRange,
   hash: Hash,
 ): AsyncGenerator<Buffer> {
-  for (let next = baseOffset; next < endOffset; ) {
-    const read = await log.read({ offset: next, maxBytes: READ_BYTES, maxOffset: endOffset, minOneBatch: true })
-    if (read.kind !== 'batches') throw new Error('the log no longer has them')
-    const batches = read.records.subarray(0, completeBytes(read.records))
-    next = endOffset
-    for (const { lastOffset, crc } of batchesIn(batches)) {
-      hash.update(`${lastOffset} ${crc} `)
-      next = lastOffset + 1
-    }
+  const read = async (offset: number): Promise<Buffer> => {
+    const result = await log.read({ offset, maxBytes: READ_BYTES, maxOffset: to, minOneBatch: true })
+    if (result.kind !== 'batches') throw new Error('the log no longer has them')
+    return result.records
+  }
+  for await (const { headers, batches } of scanReads({ from, to, read, emptyRead: 'no-more-batches' })) {
+    for (const { lastOffset, crc } of headers) hash.update(`${lastOffset} ${crc} `)
     yield batches
   }
 }

@@ -91,12 +91,12 @@ async function lastRecords(
   let endOffset = range.startOffset
   let newest: bigint | undefined
   for (const part of partsFromEnd(range)) {
-    for await (const { header, bytes } of batchesOf(log, part)) {
+    for await (const { header, buffer } of batchesOf(log, part)) {
       if (header.recordCount === 0) continue
       const isWhole = header.baseOffset >= range.startOffset && header.lastOffset < range.endOffset
       const records = isWhole
         ? [{ offset: header.lastOffset, timestamp: header.maxTimestamp }]
-        : recordsIn(bytes, header)
+        : recordsIn(buffer, header)
       for (const { offset, timestamp } of records) {
         if (offset < range.startOffset || offset >= range.endOffset) continue
         if (newest === undefined || timestamp > newest) newest = timestamp

@@ -3,8 +3,8 @@
  * returns no offset if compaction has emptied that segment, or if its newer records lie below the log start offset.
  * An offset in the response is therefore reliable, but a response without one proves nothing.
  */
-import type { BatchHeader } from '../protocol/batches/batch-header.ts'
-import { batchesIn } from '../protocol/batches/batch-iteration.ts'
+
+import { type ReadBatch, scanBatches } from '../protocol/batches/batch-scan.ts'
 import { recordsIn } from '../protocol/batches/records-of.ts'
 import { BrokerError } from './broker-error.ts'
 import { type FoundRecord, MAX_TIMESTAMP } from './partition-requests.ts'
@@ -42,8 +42,8 @@ export async function searchByTime(log: SearchedLog, timestamp: bigint, fromOffs
   if (startOffset >= endOffset || (await isAfterAll(log, timestamp))) return { kind: 'nothing-later', endOffset }
   let scannedBytes = 0
   const from = await nearestEarlierMatch(log, timestamp, range)
-  for await (const { header, bytes } of batchesOf(log, { startOffset: from, endOffset })) {
-    for (const record of header.maxTimestamp >= timestamp ? recordsIn(bytes, header) : [])
+  for await (const { header, buffer } of batchesOf(log, { startOffset: from, endOffset })) {
+    for (const record of header.maxTimestamp >= timestamp ? recordsIn(buffer, header) : [])
       if (record.timestamp >= timestamp && record.offset >= from && record.offset < endOffset)
         return { kind: 'found', offset: record.offset, timestamp: record.timestamp, leaderEpoch: header.leaderEpoch }
     scannedBytes += header.sizeBytes
@@ -75,24 +75,14 @@ export async function expiredBelow(log: SearchedLog, cutoff: bigint): Promise<nu
   return offset
 }
 
-/** The batches that overlap the range. `header` describes a position in `bytes`. */
-export async function* batchesOf(
-  log: Pick<SearchedLog, 'read'>,
-  { startOffset, endOffset }: OffsetRange,
-): AsyncGenerator<{ readonly header: BatchHeader; readonly bytes: Buffer }> {
-  for (let offset = startOffset; offset < endOffset; ) {
-    const from = offset
-    const bytes = await log.read(offset)
-    if (bytes.length === 0) return
-    for (const header of batchesIn(bytes)) {
-      if (header.baseOffset >= endOffset) return
-      if (header.lastOffset < offset) continue
-      yield { header, bytes }
-      offset = header.lastOffset + 1
-    }
-    if (offset === from) throw new Error(`a read at offset ${offset} has returned no batch at or above it`)
-  }
-}
+/** The batches that overlap the range. */
+export const batchesOf = (log: Pick<SearchedLog, 'read'>, range: OffsetRange): AsyncGenerator<ReadBatch> =>
+  scanBatches({
+    from: range.startOffset,
+    to: range.endOffset,
+    read: offset => log.read(offset),
+    emptyRead: 'no-more-batches',
+  })
 
 /** Ever longer parts of the range, from its end backwards, because compaction may have emptied the last ones. */
 export function* partsFromEnd({ startOffset, endOffset }: OffsetRange): Generator<OffsetRange> {

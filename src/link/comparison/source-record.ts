@@ -1,7 +1,7 @@
 /** Finds a record in a range of a source partition. Only a record proves that the range is more than an offset gap. */
 
 import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
 import type { IsolationLevel, SourceCluster } from '../ports/index.ts'
 
@@ -25,15 +25,10 @@ export async function firstSourceRecord(
   source: Pick<SourceCluster, 'readBatches'>,
   { topic, partition, from, to, isolation, sinceMs = Number.NEGATIVE_INFINITY, signal }: SourceRange,
 ): Promise<number | undefined> {
-  for (let offset = from; offset < to; ) {
-    const bytes = await source.readBatches(topic, partition, { offset, maxBytes: READ_BYTES, isolation, signal })
-    const batches = [...batchesIn(bytes)]
-    for (const batch of batches.filter(each => !isControl(each) && each.recordCount > 0 && each.baseOffset < to))
-      for (const record of recordsIn(bytes, batch))
-        if (record.offset >= from && record.offset < to && record.timestamp >= sinceMs) return record.offset
-    const last = batches.at(-1)
-    if (!last) return undefined
-    offset = Math.max(offset, last.lastOffset) + 1
-  }
+  const read = (offset: number): Promise<Buffer> =>
+    source.readBatches(topic, partition, { offset, maxBytes: READ_BYTES, isolation, signal })
+  for await (const { buffer, header } of scanBatches({ from, to, read, emptyRead: 'no-more-batches' }))
+    for (const record of isControl(header) || header.recordCount === 0 ? [] : recordsIn(buffer, header))
+      if (record.offset >= from && record.offset < to && record.timestamp >= sinceMs) return record.offset
   return undefined
 }

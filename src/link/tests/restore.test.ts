@@ -1,9 +1,10 @@
 /** Bidirectional links and truncate-and-restore: a former source becomes the mirror of the cluster that took over. */
 
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 
 const restore = (
@@ -79,6 +80,52 @@ test('a pattern also finds former sources of which nothing is recorded here', as
     rows.map(({ mirrorTopicName, messagesTruncated }) => [mirrorTopicName, messagesTruncated]),
     [['orders', 7]],
   )
+  await fixture.stop()
+})
+
+// An empty read once ended the export silently, and the truncation then removed records that were in no file.
+test('nothing is truncated after an incomplete export, and the restore continues when the log can be read', async t => {
+  const fixture = await diverged()
+  const { east } = fixture
+  east.write('orders', batchAt(12, 2, { producerId: 4n }))
+  const tail = east.cluster.topicNamed('orders')?.logs[0]?.batches.slice(-2) ?? []
+  const { readBatches } = FakeMirrorLog.prototype
+  const reads = t.mock.method(
+    FakeMirrorLog.prototype,
+    'readBatches',
+    async function (this: FakeMirrorLog, { offset }: { offset: number }) {
+      const isWithheld = offset >= 12 && east.status('orders') === 'PENDING_RESTORE'
+      return isWithheld ? Buffer.alloc(0) : await readBatches.call(this, { offset, maxBytes: 1 })
+    },
+  )
+  await restore(east, ['orders'], { exportDivergent: true, paused: true })
+  await fixture.pass(2000)
+  deepEqual(
+    [east.status('orders'), east.end('orders'), east.exported.has('orders/0/8')],
+    ['PENDING_RESTORE', 14, false],
+  )
+  match(east.engine.describeMirror('twin', 'orders').reason ?? '', /offsets 12 to 13 cannot be read/)
+  reads.mock.restore()
+  await fixture.pass(16_000, 4000)
+  deepEqual([east.status('orders'), east.end('orders')], ['PAUSED', 8])
+  deepEqual(east.exported.get('orders/0/8'), Buffer.concat(tail.map(({ bytes }) => bytes)))
+  await fixture.stop()
+})
+
+test('a log whose last offsets compaction has removed is exported and restored', async () => {
+  const fixture = await diverged()
+  const { east, west } = fixture
+  const log = east.cluster.topicNamed('orders')?.logs[0]
+  ok(log)
+  const kept = Buffer.concat(log.batches.map(({ bytes }) => bytes))
+  east.write('orders', batchAt(12, 2, { producerId: 4n }))
+  log.batches.pop()
+  log.cleanedOffset = 14
+  await restore(east, ['orders'], { exportDivergent: true })
+  await fixture.pass(2000)
+  equal(east.status('orders'), 'ACTIVE')
+  deepEqual(east.exported.get('orders/0/0'), kept)
+  deepEqual(east.contents('orders'), west.contents('orders'))
   await fixture.stop()
 })
 

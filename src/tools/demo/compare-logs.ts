@@ -1,8 +1,8 @@
 /** Compares the logs of a source and a mirror partition batch by batch; called at the end of `demo --once`. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { BatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { type ReadBatch, scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
 import { DemoError } from './demo-error.ts'
 import type { TopicClient } from './topic-client.ts'
@@ -24,39 +24,34 @@ export async function factsOnDisk(partitionDirectory: string): Promise<BatchFact
   return facts
 }
 
+type LogClient = Pick<TopicClient, 'read' | 'topic'>
+
 /** Reads a partition's log up to its high watermark, as a client. */
-export async function factsByFetch(
-  client: Pick<TopicClient, 'read' | 'topic'>,
-  partition: number,
-): Promise<BatchFacts[]> {
-  const facts: BatchFacts[] = []
-  for (let offset = 0; ; ) {
+export function fetchLog(client: LogClient, partition: number): AsyncGenerator<ReadBatch> {
+  let end = Infinity
+  const read = async (offset: number): Promise<Buffer> => {
     const { records, highWatermark } = await client.read(partition, offset)
-    const read = factsIn(records.subarray(0, completeBytes(records)))
-    facts.push(...read)
-    offset = (read.at(-1)?.lastOffset ?? offset - 1) + 1
-    if (offset >= highWatermark) return facts
-    if (read.length === 0)
-      throw new DemoError(
-        `${client.topic}-${partition} returned no batch at offset ${offset}, below its high watermark ${highWatermark}`,
-      )
+    end = highWatermark
+    return records
   }
+  const emptyRead = (offset: number): Error =>
+    new DemoError(`${client.topic}-${partition} returned no batch at offset ${offset}, below its high watermark ${end}`)
+  return scanBatches({ from: 0, to: () => end, read, emptyRead })
 }
 
-function factsIn(buffer: Buffer): BatchFacts[] {
-  return Array.from(batchesIn(buffer), header => {
-    verifyBatch(buffer, header)
-    return factsOf(header)
-  })
+export async function factsByFetch(client: LogClient, partition: number): Promise<BatchFacts[]> {
+  const facts: BatchFacts[] = []
+  for await (const batch of fetchLog(client, partition)) facts.push(factsOf(batch))
+  return facts
 }
 
-const factsOf = ({ baseOffset, lastOffset, recordCount, sizeBytes, crc }: BatchHeader): BatchFacts => ({
-  baseOffset,
-  lastOffset,
-  records: recordCount,
-  sizeBytes,
-  crc,
-})
+const factsIn = (buffer: Buffer): BatchFacts[] => Array.from(batchesIn(buffer), header => factsOf({ buffer, header }))
+
+function factsOf({ buffer, header }: ReadBatch): BatchFacts {
+  verifyBatch(buffer, header)
+  const { baseOffset, lastOffset, recordCount, sizeBytes, crc } = header
+  return { baseOffset, lastOffset, records: recordCount, sizeBytes, crc }
+}
 
 /** The first batch in which the two logs differ, in words; undefined = they are equal. */
 export function firstDifference(source: readonly BatchFacts[], mirror: readonly BatchFacts[]): string | undefined {

@@ -1,8 +1,8 @@
 /** An idempotent producer that writes consecutive numbers to every partition, and can check that they are there. */
 import { type Clock, sleep } from '../../core/async/clock.ts'
-import { batchesIn, completeBytes } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
+import { fetchLog } from './compare-logs.ts'
 import { DemoError } from './demo-error.ts'
 import type { TopicClient } from './topic-client.ts'
 
@@ -51,16 +51,11 @@ export class CountingProducer {
     return this.#next * client.partitions
   }
 
-  async #numbersIn(client: Pick<TopicClient, 'read'>, partition: number): Promise<number[]> {
+  async #numbersIn(client: Pick<TopicClient, 'read' | 'topic'>, partition: number): Promise<number[]> {
     const numbers: number[] = []
-    for (let offset = 0; ; ) {
-      const { records, highWatermark } = await client.read(partition, offset)
-      const batches = [...batchesIn(records.subarray(0, completeBytes(records)))]
-      for (const batch of batches)
-        for (const { key, value } of recordsIn(records, batch))
-          if (String(key) === this.#name) numbers.push(Number(String(value)))
-      offset = (batches.at(-1)?.lastOffset ?? highWatermark) + 1
-      if (offset >= highWatermark) return numbers
-    }
+    for await (const { buffer, header } of fetchLog(client, partition))
+      for (const { key, value } of recordsIn(buffer, header))
+        if (String(key) === this.#name) numbers.push(Number(String(value)))
+    return numbers
   }
 }

@@ -7,8 +7,8 @@ import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { checked } from '../../kafka/client/broker-error.ts'
 import { type KafkaClient, openKafkaClient } from '../../kafka/client/kafka-client.ts'
 import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
-import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
+import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
 import { ProduceApi } from '../../kafka/protocol/messages/00-produce.ts'
 import { InitProducerIdApi } from '../../kafka/protocol/messages/22-init-producer-id.ts'
@@ -84,16 +84,22 @@ export class TopicClient {
   /** What a read_committed consumer gets from all partitions. */
   async committedValues(): Promise<string[]> {
     const values: string[] = []
-    for (let partition = 0; partition < this.partitions; partition++)
-      for (let offset = 0, end = 1; offset < end; ) {
+    for (let partition = 0; partition < this.partitions; partition++) {
+      let end = Infinity
+      const read = async (offset: number): Promise<Buffer> => {
         const range = { offset, maxBytes: FETCH_BYTES, isolation: 'read_committed' } as const
         const { records, highWatermark, abortedBatches } = await this.#client.readBatches(this.topic, partition, range)
-        const batches = [...batchesIn(records.subarray(0, completeBytes(records)))]
-        for (const batch of batches.filter(each => !isControl(each) && !abortedBatches?.has(each.baseOffset)))
-          for (const { value } of recordsIn(records, batch)) values.push(String(value))
         end = highWatermark
-        offset = (batches.at(-1)?.lastOffset ?? end) + 1
+        return committedBatches(records, abortedBatches)
       }
+      for await (const { buffer, header } of scanBatches({
+        from: 0,
+        to: () => end,
+        read,
+        emptyRead: 'no-more-batches',
+      }))
+        for (const { value } of recordsIn(buffer, header)) values.push(String(value))
+    }
     return values
   }
 

@@ -1,7 +1,7 @@
 /** Reads `__lockstep_state` from a Kafka broker, for the commands that need no node. */
 import { stateTopicName } from '../../adapters/destination/state-topic.ts'
 import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 import { recordsOf } from '../../kafka/protocol/batches/records-of.ts'
 import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
 import { DesiredState } from '../../link/state/desired-state.ts'
@@ -17,16 +17,13 @@ export async function fetchLinkState(cluster: HostCluster): Promise<DesiredState
   const { kafka } = cluster
   const state = new DesiredState()
   const earliest = await kafka.listOffsets(stateTopicName, [0], { spec: 'earliest', isolation: 'read_uncommitted' })
-  let offset = earliest.get(0) ?? 0
-  for (;;) {
-    const requested = offset
-    const { records: bytes } = await kafka.readBatches(stateTopicName, 0, { offset, maxBytes: FETCH_BYTES })
-    for (const header of batchesIn(bytes)) {
-      verifyBatch(bytes, header)
-      const records = isControl(header) ? [] : recordsOf(bytes, header)
-      for (const { key, value } of records) if (key !== null) state.apply(decodeStateRecord({ key, value }))
-      offset = header.lastOffset + 1
-    }
-    if (offset <= requested) return state
+  const from = earliest.get(0) ?? 0
+  const read = async (offset: number): Promise<Buffer> =>
+    (await kafka.readBatches(stateTopicName, 0, { offset, maxBytes: FETCH_BYTES })).records
+  for await (const { buffer, header } of scanBatches({ from, to: Infinity, read, emptyRead: 'no-more-batches' })) {
+    verifyBatch(buffer, header)
+    const records = isControl(header) ? [] : recordsOf(buffer, header)
+    for (const { key, value } of records) if (key !== null) state.apply(decodeStateRecord({ key, value }))
   }
+  return state
 }

@@ -7,8 +7,8 @@ import { mapBounded } from '../../core/async/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { leavingText, membersText } from '../../core/vocabulary/group-members.ts'
-import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { scanReads } from '../../kafka/protocol/batches/batch-scan.ts'
+import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import { recordsOf } from '../../kafka/protocol/batches/records-of.ts'
 import { MetadataApi } from '../../kafka/protocol/messages/03-metadata.ts'
 import { parsedJson } from '../../link/config/filter-json.ts'
@@ -188,13 +188,14 @@ async function openLog(
   const offsetOf = async (spec: Parameters<typeof kafka.listOffsets>[2]['spec']): Promise<number> =>
     (await kafka.listOffsets(topic, [partition], { spec, isolation })).get(partition) ?? 0
   const [start, end] = await Promise.all([offsetOf('earliest'), offsetOf('latest')])
+  const fetch = async (offset: number): Promise<Buffer> => {
+    const fetched = await kafka.readBatches(topic, partition, { offset, maxBytes: READ_BYTES, isolation })
+    return committedBatches(fetched.records, fetched.abortedBatches)
+  }
   const read = async (from: number): Promise<SeenRecord[]> => {
-    for (let offset = from; offset < end; ) {
-      const fetched = await kafka.readBatches(topic, partition, { offset, maxBytes: READ_BYTES, isolation })
-      const headers = [...batchesIn(fetched.records)]
+    for await (const { buffer, headers } of scanReads({ from, to: end, read: fetch, emptyRead: 'no-more-batches' })) {
       const records = headers
-        .filter(header => !isControl(header) && !fetched.abortedBatches?.has(header.baseOffset))
-        .flatMap(header => recordsOf(fetched.records, header))
+        .flatMap(header => recordsOf(buffer, header))
         .filter(record => record.offset >= from && record.offset < end)
       if (records.length > 0)
         return records.map(({ offset, timestamp, key, value, headers }) => {
@@ -202,7 +203,6 @@ async function openLog(
           const digest = String(parts.map(part => (part === null ? '' : hash('sha256', part, 'base64'))))
           return { offset, timestamp, digest }
         })
-      offset = (headers.at(-1)?.lastOffset ?? end) + 1
     }
     return []
   }

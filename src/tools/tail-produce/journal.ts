@@ -71,8 +71,8 @@ export class Journal {
     const wanted = new Set(places.map(nameOf))
     const byId = new Map<string, Entry>()
     const from = await offsetOf(this.#cluster, JOURNAL, 'earliest')
-    for await (const { bytes, header } of batchesUpTo(this.#cluster, JOURNAL, { from, fence }))
-      for (const record of isControl(header) ? [] : recordsOf(bytes, header)) {
+    for await (const { buffer, header } of batchesUpTo(this.#cluster, JOURNAL, { from, fence }))
+      for (const record of isControl(header) ? [] : recordsOf(buffer, header)) {
         const key = String(record.key)
         if (record.value === null) byId.delete(key)
         else if (key.endsWith(WRITTEN))

@@ -4,6 +4,7 @@ import type { ProducerStamp } from '../../adapters/destination/client/records/st
 import type { Producer } from '../../kafka/client/transaction-requests.ts'
 import { type BatchHeader, isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
+import { type ReadBatch, scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 import { type RawRecord, rawRecordsIn } from '../../kafka/protocol/batches/raw-records.ts'
 import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
 import { type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
@@ -30,18 +31,14 @@ export async function* batchesUpTo(
   cluster: HostCluster,
   place: Place,
   { from, fence }: { readonly from: number; readonly fence: Producer | undefined },
-): AsyncGenerator<{ bytes: Buffer; header: BatchHeader }> {
-  const end = await offsetOf(cluster, place, 'latest')
-  for (let offset = from, requested = -1; offset < end && offset > requested; ) {
-    requested = offset
-    const range = { offset, maxBytes: FETCH_BYTES }
-    const { records: bytes } = await cluster.kafka.readBatches(place.topic, place.partition, range)
-    for (const header of batchesIn(bytes)) {
-      verifyBatch(bytes, header)
-      yield { bytes, header }
-      if (fence && isControl(header) && isOf(header, fence)) return
-      offset = header.lastOffset + 1
-    }
+): AsyncGenerator<ReadBatch> {
+  const to = await offsetOf(cluster, place, 'latest')
+  const read = async (offset: number): Promise<Buffer> =>
+    (await cluster.kafka.readBatches(place.topic, place.partition, { offset, maxBytes: FETCH_BYTES })).records
+  for await (const { buffer, header } of scanBatches({ from, to, read, emptyRead: 'no-more-batches' })) {
+    verifyBatch(buffer, header)
+    yield { buffer, header }
+    if (fence && isControl(header) && isOf(header, fence)) return
   }
   if (fence) throw transientError(`${nameOf(place)} does not show the marker of this run`)
 }

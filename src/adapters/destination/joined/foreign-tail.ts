@@ -3,7 +3,7 @@
  * node checks this when it regains the leadership.
  */
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../../kafka/protocol/batches/batch-scan.ts'
 
 /** The part of PartitionLog that the search reads. */
 export interface TailedLog {
@@ -39,20 +39,18 @@ export async function foreignTail(
   const start = startOfTail(log, ledEpochs)
   if (start >= log.logEndOffset) return undefined
   let markers = 0
-  let offset = start
-  while (offset < log.logEndOffset) {
-    const read = await reader.read({ offset, maxBytes: READ_BYTES, maxOffset: log.logEndOffset, minOneBatch: true })
+  const to = (): number => log.logEndOffset
+  const read = async (offset: number): Promise<Buffer> => {
+    const result = await reader.read({ offset, maxBytes: READ_BYTES, maxOffset: to(), minOneBatch: true })
+    if ('records' in result) return result.records
     // The unread rest could hold records, which a truncation of the markers would remove with them.
-    if (!('records' in read)) throw new Error(`the log changed while offset ${offset} was checked for foreign records`)
-    if (read.records.length === 0) break
-    for (const header of batchesIn(read.records)) {
-      // A batch that begins below `start` was mirrored.
-      if (header.baseOffset >= start) {
-        if (!isControl(header)) return { start, markers, firstRecord: header.baseOffset }
-        markers++
-      }
-      offset = header.lastOffset + 1
-    }
+    throw new Error(`the log changed while offset ${offset} was checked for foreign records`)
+  }
+  for await (const { header } of scanBatches({ from: start, to, read, emptyRead: 'no-more-batches' })) {
+    // A batch that begins below `start` was mirrored.
+    if (header.baseOffset < start) continue
+    if (!isControl(header)) return { start, markers, firstRecord: header.baseOffset }
+    markers++
   }
   return markers > 0 ? { start, markers, firstRecord: undefined } : undefined
 }

@@ -3,10 +3,10 @@
 import { setImmediate as yieldThread } from 'node:timers/promises'
 import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { type ReadBatch, scanReads } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { isPlaceholder } from '../../../kafka/protocol/batches/committed-batches.ts'
 import { verifyBatch } from '../../../kafka/protocol/batches/verify-batch.ts'
 import { comparedAt, type MirrorLog, type OpenTransaction, type SourceCluster } from '../../ports/index.ts'
-import type { ReadBatch } from '../partition/batch-reader.ts'
 import type { BothCopies } from '../partition/compare-batches.ts'
 
 export interface AuditedCopies extends BothCopies {
@@ -114,25 +114,25 @@ export class LogScan {
     read: (offset: number) => Promise<Buffer>,
   ): AsyncGenerator<ReadBatch, undefined> {
     let uninterruptedBytes = 0
-    for (let next = from; next < to; ) {
+    const readUnlessAborted = (offset: number): Promise<Buffer> => {
       this.copies.signal?.throwIfAborted()
-      const offset = next
-      const buffer = await read(offset)
-      if (buffer.length === 0) return
-      for (const header of batchesIn(buffer)) {
-        if (header.baseOffset >= to) return
-        if (header.lastOffset < next) continue
+      return read(offset)
+    }
+    for await (const { buffer, headers } of scanReads({
+      from,
+      to,
+      read: readUnlessAborted,
+      emptyRead: 'no-more-batches',
+    }))
+      for (const header of headers) {
         verifyBatch(buffer, header)
         yield { header, buffer }
-        next = header.lastOffset + 1
         // Neither a large response nor a cached read returns to the event loop.
         uninterruptedBytes += header.sizeBytes
         if (uninterruptedBytes < chunkBytes) continue
         uninterruptedBytes = 0
         await yieldThread()
       }
-      if (next === offset) throw new Error(`a read at offset ${offset} returned no complete batch`)
-    }
   }
 }
 

@@ -6,8 +6,9 @@
  */
 import { crc32 } from 'node:zlib'
 import { type BatchHeader, isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
-import { markerOf, type ReadBatch } from '../partition/batch-reader.ts'
+import { markerOf } from '../partition/batch-reader.ts'
 import { FreeOffsets, type LogScan } from './log-scan.ts'
 
 export interface LostTombstones {

@@ -2,6 +2,7 @@
 
 import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { decodeControlRecord } from '../../../kafka/protocol/batches/control-batch.ts'
 
 export interface ReadableEnd {
@@ -21,12 +22,6 @@ export class OffsetsGone extends Error {
     this.name = 'OffsetsGone'
     this.logStartOffset = logStartOffset
   }
-}
-
-/** One batch with the buffer that holds it. */
-export interface ReadBatch {
-  readonly header: BatchHeader
-  readonly buffer: Buffer
 }
 
 export const batchBytes = ({ header, buffer }: ReadBatch): Buffer => bytesOfBatch(buffer, header)

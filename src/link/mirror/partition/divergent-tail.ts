@@ -2,35 +2,46 @@
 
 import { type Clock, sleep } from '../../../core/async/clock.ts'
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn, completeBytes } from '../../../kafka/protocol/batches/batch-iteration.ts'
-import type { ExportedTail, ReadableLog, TailExports } from '../../ports/index.ts'
+import { type ScannedRead, scanReads } from '../../../kafka/protocol/batches/batch-scan.ts'
+import type { ExportedTail, NodeLog, ReadableLog, TailExports } from '../../ports/index.ts'
 import { minIsrProblem } from './min-isr.ts'
 
 const readBytes = 1024 * 1024
 
-/** Whole batches from `offset` up to the log's end. */
-export async function* tailFrom(log: ReadableLog, offset: number): AsyncGenerator<Buffer> {
-  for (let next = offset; next < log.state().logEndOffset; ) {
-    const bytes = await log.readBatches({ offset: next, maxBytes: readBytes })
-    const whole = bytes.subarray(0, completeBytes(bytes))
-    const batches = [...batchesIn(whole)].filter(({ lastOffset }) => lastOffset >= next)
-    const [first, last] = [batches[0], batches.at(-1)]
-    if (!first || !last) return
-    yield whole.subarray(first.position, last.position + last.sizeBytes)
-    next = last.lastOffset + 1
-  }
+type TailLog = ReadableLog & Partial<Pick<NodeLog, 'lastBatch'>>
+
+/**
+ * Reads from an offset to the log end. A truncation relies on the result, so an empty read is an offset gap only if the
+ * log has not shrunk, and its last batch was read. The cleanup policy proves nothing, because it can have changed.
+ */
+export function tailFrom(log: TailLog, from: number): AsyncGenerator<ScannedRead> {
+  const { logEndOffset } = log.state()
+  const to = (): number => Math.max(logEndOffset, log.state().logEndOffset)
+  return scanReads({
+    from,
+    to,
+    read: offset => log.readBatches({ offset, maxBytes: readBytes }),
+    async emptyRead(offset) {
+      const last = await log.lastBatch?.()
+      const isGap = (!last || last.lastOffset < offset) && log.state().logEndOffset >= logEndOffset
+      return isGap ? 'no-more-batches' : new Error(`offsets ${offset} to ${to() - 1} cannot be read from the local log`)
+    },
+  })
 }
 
-/** Resolves when the export is durable. */
-export async function exportTail(exports: TailExports, log: ReadableLog, tail: ExportedTail): Promise<void> {
-  await exports.write(tail, tailFrom(log, tail.baseOffset))
+/** Resolves when the export is complete and durable. */
+export async function exportTail(exports: TailExports, log: TailLog, tail: ExportedTail): Promise<void> {
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for await (const { batches } of tailFrom(log, tail.baseOffset)) yield batches
+  }
+  await exports.write(tail, chunks())
 }
 
 /** Counts data records, without transaction markers. */
-export async function countRecords(log: ReadableLog, offset: number): Promise<number> {
+export async function countRecords(log: TailLog, offset: number): Promise<number> {
   let records = 0
-  for await (const bytes of tailFrom(log, offset))
-    for (const batch of batchesIn(bytes)) if (!isControl(batch)) records += batch.recordCount
+  for await (const { headers } of tailFrom(log, offset))
+    for (const header of headers) if (!isControl(header)) records += header.recordCount
   return records
 }
 

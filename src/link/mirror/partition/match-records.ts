@@ -3,10 +3,11 @@
  * the divergence check decide what an unpaired record means.
  */
 import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { isPlaceholder } from '../../../kafka/protocol/batches/committed-batches.ts'
 import { FILLER_HEADER, REPAIR_HEADER } from '../../../kafka/protocol/batches/filler-record.ts'
 import { type DecodedRecord, recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
-import { BatchReader, type ReadableEnd, type ReadBatch } from './batch-reader.ts'
+import { BatchReader, type ReadableEnd } from './batch-reader.ts'
 
 /** What the two logs have at one offset. */
 export type Match =

@@ -53,8 +53,8 @@ async function firstUnexpired(
 ): Promise<number> {
   if (!(retentionMs >= 0) || from >= to) return from
   let offset = from
-  for await (const bytes of tailFrom(log, from))
-    for (const { maxTimestamp, lastOffset } of batchesIn(bytes)) {
+  for await (const { headers } of tailFrom(log, from))
+    for (const { maxTimestamp, lastOffset } of headers) {
       if (offset >= to || maxTimestamp < 0 || maxTimestamp >= clock.nowMs() - retentionMs) return offset
       offset = lastOffset + 1
     }

@@ -1,6 +1,6 @@
 /** Reads a range of a local topic for an export. The topic is deleted afterwards, so an unread part is an error. */
 import { messageOf } from '../../../core/errors.ts'
-import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanReads } from '../../../kafka/protocol/batches/batch-scan.ts'
 import type { BatchesRequest, BatchesView } from '../../api/batches-api.ts'
 import { linkError } from '../../api/errors.ts'
 import type { DestinationTopic, ReadableLog } from '../../ports/index.ts'
@@ -45,19 +45,13 @@ async function readRange(
   if (highWatermark < toOffset)
     throw new Error(`its high watermark is ${highWatermark}, but the range ends at offset ${toOffset}`)
   const none = { batches: Buffer.alloc(0), nextOffset: toOffset, logStartOffset, logEndOffset }
-  const offset = Math.max(fromOffset, logStartOffset)
-  if (offset >= toOffset) return none
-  const bytes = await log.readBatches({ offset, maxBytes: RESPONSE_BYTES_MAX })
-  const read = [...batchesIn(bytes)].filter(({ lastOffset }) => lastOffset >= offset)
-  // Only compaction lets a log end in an offset gap.
-  if (read.length === 0 && !(isCompacted && bytes.length === 0))
-    throw new Error(`its leader returned no batch at offset ${offset}`)
-  const inRange = read.filter(({ baseOffset }) => baseOffset < toOffset)
-  const [first, last] = [inRange[0], inRange.at(-1)]
-  if (!first || !last) return none
-  return {
-    ...none,
-    batches: bytes.subarray(first.position, last.position + last.sizeBytes),
-    nextOffset: last.lastOffset + 1,
-  }
+  const { value: first } = await scanReads({
+    from: Math.max(fromOffset, logStartOffset),
+    to: toOffset,
+    read: offset => log.readBatches({ offset, maxBytes: RESPONSE_BYTES_MAX }),
+    // Only compaction lets a log end in an offset gap.
+    emptyRead: offset =>
+      isCompacted ? 'no-more-batches' : new Error(`its leader returned no batch at offset ${offset}`),
+  }).next()
+  return first ? { ...none, batches: first.batches, nextOffset: first.nextOffset } : none
 }

@@ -1,8 +1,8 @@
 /** Compares a source batch with the mirror's batch at the same offsets, and describes the difference. Does no I/O. */
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { controlRecordsOf } from '../../../kafka/protocol/batches/control-batch.ts'
 import { type DecodedRecord, recordsOf } from '../../../kafka/protocol/batches/records-of.ts'
-import type { ReadBatch } from '../../mirror/partition/batch-reader.ts'
 import { unequalPart } from '../../mirror/partition/match-records.ts'
 import type { End } from './cleaned-keys.ts'
 

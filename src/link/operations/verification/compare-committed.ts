@@ -1,5 +1,6 @@
 /** The step of a partition's comparison for a mirror that keeps only committed records, in batches of its own. */
-import type { ReadBatch } from '../../mirror/partition/batch-reader.ts'
+
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { type Match, RecordMatcher, unusedOffsetMessage } from '../../mirror/partition/match-records.ts'
 import type { CleanedKeys } from './cleaned-keys.ts'
 import type { Difference } from './compare-batch-pair.ts'

@@ -4,15 +4,10 @@
  */
 import { BatchError } from '../../../kafka/protocol/batches/batch-error.ts'
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { controlRecordsOf } from '../../../kafka/protocol/batches/control-batch.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
-import {
-  BatchReader,
-  batchBytes,
-  OffsetsGone,
-  type ReadableEnd,
-  type ReadBatch,
-} from '../../mirror/partition/batch-reader.ts'
+import { BatchReader, batchBytes, OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import type { LogComparison } from '../../ports/index.ts'
 import { CleanedKeys, type End } from './cleaned-keys.ts'
 import { type Difference, differenceOfBatches, differenceOfRecords, isSameBatch } from './compare-batch-pair.ts'

@@ -3,14 +3,9 @@
  * again up to its current end, and checks that the newest records agree.
  */
 import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import type { ReadBatch } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
-import {
-  BatchReader,
-  markerOf,
-  OffsetsGone,
-  type ReadableEnd,
-  type ReadBatch,
-} from '../../mirror/partition/batch-reader.ts'
+import { BatchReader, markerOf, OffsetsGone, type ReadableEnd } from '../../mirror/partition/batch-reader.ts'
 import { type CleanedKeys, type End, keyDifference, keyText, type LoneRecord, otherEnd } from './cleaned-keys.ts'
 import type { Difference } from './compare-batch-pair.ts'
 

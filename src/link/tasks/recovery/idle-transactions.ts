@@ -6,7 +6,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../../kafka/protocol/batches/batch-scan.ts'
 import type { SourceCluster, SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { HeldOffsets } from './held-offsets.ts'
@@ -99,20 +99,12 @@ export class IdleTransactions {
     const known = scans.get(partition)
     const scan = known?.key === key ? known : { key, next: offset }
     this.#scans.set(record, scans.set(partition, scan))
-    while (scan.next < end) {
-      const bytes = await source.readBatches(record.sourceTopic, partition, {
-        offset: scan.next,
-        maxBytes: READ_BYTES,
-        signal,
-      })
-      const batches = [...batchesIn(bytes)].filter(({ baseOffset }) => baseOffset < end)
-      const isOfIdle = batches.every(
-        batch => isTransactional(batch) && !isControl(batch) && isIdle(batch.producerId, batch.baseOffset),
-      )
-      const next = (batches.at(-1)?.lastOffset ?? -1) + 1
-      if (!isOfIdle || next <= scan.next) return false
-      scan.next = next
+    const read = (offset: number): Promise<Buffer> =>
+      source.readBatches(record.sourceTopic, partition, { offset, maxBytes: READ_BYTES, signal })
+    for await (const { header } of scanBatches({ from: scan.next, to: end, read, emptyRead: 'no-more-batches' })) {
+      if (!isTransactional(header) || isControl(header) || !isIdle(header.producerId, header.baseOffset)) return false
+      scan.next = header.lastOffset + 1
     }
-    return true
+    return scan.next >= end
   }
 }

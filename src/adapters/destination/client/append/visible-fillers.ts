@@ -1,7 +1,7 @@
 /** Finds out whether a mirror partition still holds fillers that consumers can read. */
 
 import { isControl } from '../../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../../../kafka/protocol/batches/batch-scan.ts'
 import { FILLER_HEADER } from '../../../../kafka/protocol/batches/filler-record.ts'
 import { recordsIn } from '../../../../kafka/protocol/batches/records-of.ts'
 import type { ReadableLog } from '../../../../link/ports/index.ts'
@@ -18,15 +18,12 @@ export async function visibleFillers(log: ReadableLog, facts: StoredFacts): Prom
   if (tombstonesEnd === undefined) return undefined
   const { logStartOffset, logEndOffset } = await log.refresh()
   const endOffset = Math.min(tombstonesEnd, logEndOffset)
-  for (let offset = logStartOffset; offset < endOffset; ) {
-    const bytes = await log.readBatches({ offset, maxBytes: READ_BYTES })
-    if (bytes.length === 0) throw new Error(`the destination has returned no records at offset ${offset}`)
-    for (const header of batchesIn(bytes)) {
-      // A batch holds only fillers, or none.
-      const [first] = isControl(header) ? [] : recordsIn(bytes, header)
-      if (first?.headers[0]?.key === FILLER_HEADER.key) return { kind: 'tombstones', endOffset }
-      offset = header.lastOffset + 1
-    }
+  const read = (offset: number): Promise<Buffer> => log.readBatches({ offset, maxBytes: READ_BYTES })
+  const emptyRead = (offset: number): Error => new Error(`the destination has returned no records at offset ${offset}`)
+  for await (const { buffer, header } of scanBatches({ from: logStartOffset, to: endOffset, read, emptyRead })) {
+    // A batch holds only fillers, or none.
+    const [first] = isControl(header) ? [] : recordsIn(buffer, header)
+    if (first?.headers[0]?.key === FILLER_HEADER.key) return { kind: 'tombstones', endOffset }
   }
   return undefined
 }

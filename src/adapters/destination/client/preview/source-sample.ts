@@ -1,7 +1,7 @@
 /** Estimates the size and the offset gaps of a source topic from a few reads. */
 import { mapAll } from '../../../../core/async/bounded-work.ts'
 import { type BatchHeader, isControl } from '../../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanReads } from '../../../../kafka/protocol/batches/batch-scan.ts'
 import type { PlannedSource } from '../../../../link/ports/index.ts'
 
 export interface Contents {
@@ -85,17 +85,21 @@ async function readSlice(
   { partition, start, end }: Range,
 ): Promise<{ batches: BatchHeader[]; covered: number }> {
   const batches: BatchHeader[] = []
-  let covered = start
-  for (let readsLeft = READS_PER_SLICE_MAX; readsLeft > 0 && covered < end; readsLeft--) {
-    if (sum(batches.map(batch => batch.sizeBytes)) >= READ_BYTES / 2 && end - covered > readsLeft) break
-    const read = [...batchesIn(await source.readBatches(partition, covered, READ_BYTES))]
-    const next = (read.at(-1)?.lastOffset ?? -1) + 1
-    // If the source has no further batch, the rest is an offset gap.
-    if (next <= covered) return { batches, covered: end }
-    batches.push(...read)
-    covered = Math.min(end, next)
+  const read = (offset: number): Promise<Buffer> => source.readBatches(partition, offset, READ_BYTES)
+  let readsLeft = READS_PER_SLICE_MAX
+  // The batches that a response has beyond the slice belong to the sample too.
+  for await (const { headers, nextOffset } of scanReads({
+    from: start,
+    to: Infinity,
+    read,
+    emptyRead: 'no-more-batches',
+  })) {
+    batches.push(...headers)
+    readsLeft--
+    const isEnough = sum(batches.map(batch => batch.sizeBytes)) >= READ_BYTES / 2 && end - nextOffset > readsLeft
+    if (nextOffset >= end || isEnough || readsLeft === 0) return { batches, covered: Math.min(end, nextOffset) }
   }
-  return { batches, covered }
+  return { batches, covered: end }
 }
 
 /** Counts the part of the batches that is in the range. It decodes no records. */
