@@ -71,6 +71,12 @@ const EXEMPT: Record<string, readonly string[]> = {
     'src/adapters/destination/joined/joined-fence.ts constructor',
     'src/link/operations/cutover/acl-creations.ts send',
     'src/adapters/source/admin-requests.ts',
+    'src/kafka/client/acl-requests.ts createAcls',
+    'src/kafka/client/acl-requests.ts deleteAcls',
+    'src/kafka/client/cluster-requests.ts unregisterBroker',
+    'src/kafka/client/group-changes.ts deleteGroup',
+    'src/kafka/client/group-changes.ts deleteOffsets',
+    'src/kafka/client/partition-requests.ts deleteRecords',
   ],
   "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
   'creates a marker, which no client matches': ['src/link/operations/restore/replace-write-block.ts markAsWriteBlock'],
@@ -86,7 +92,6 @@ const EXEMPT: Record<string, readonly string[]> = {
   ],
   'removes nothing': [
     'src/cli/commands/apply/plan.ts validateDeletion',
-    'src/node/client/send-request.ts FORWARDED',
     'src/broker/replica/remove-records.ts restartEmpty',
   ],
 }
@@ -120,6 +125,8 @@ test('planted calls are found, also beside a gate and under another name', () =>
     import { rm as tidy, writeFile } from 'node:fs/promises'
     import { checkStart } from '../core/vocabulary/evidence.ts'
     import { DeleteRecordsApi } from '../protocol/messages/21-delete-records.ts'
+    import { deleteOffsets as forget } from '../../kafka/client/group-changes.ts'
+    const reset = to => forget(to)
     export const deleteBelow = log => log.raiseLogStartOffset(1)
     const search = async (log, found) => checkStart() ?? log.raiseLogStartOffset(found ?? log.logEndOffset)
     class Limit { #sweep(replica) { return replica.log?.tail.drop({}) } }
@@ -134,6 +141,7 @@ test('planted calls are found, also beside a gate and under another name', () =>
   deepStrictEqual(
     violations(planted.calls).map(violation => violation.slice(path.length + 1)),
     [
+      'reset: deleteOffsets',
       'search: raiseLogStartOffset',
       '#sweep: tail.drop',
       'send: DeleteRecordsApi',

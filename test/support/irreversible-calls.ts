@@ -23,6 +23,8 @@ const REQUESTS = /^(Delete(Records|Topics|Acls|Groups|ShareGroupOffsets)|OffsetD
 const PORTS = /^(deleteRecords|deleteTopics?|deleteAcls|createAcls|#(create|delete)Acl|deleteGroup|purge)$/
 /** Functions that send such requests for their callers, and take no evidence. */
 const SENDERS = /^(aclCreations|aclDeletions)$/
+/** The same in the client. They count also in the file that declares them. */
+const OF_CLIENT = ['createAcls', 'deleteAcls', 'deleteGroup', 'deleteOffsets', 'deleteRecords', 'unregisterBroker']
 const FILE_FUNCTIONS = /^(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|createWriteStream)(Sync)?$/
 const FILE_PORT = /^fs\.(remove|removeDirectory|rename)$/
 const EVIDENCE_MODULE = /\/core\/vocabulary\/evidence\.ts$/
@@ -49,7 +51,8 @@ const createsOnly = (call: Node, text: string): boolean =>
 export function irreversibleCalls({ path, text }: { path: string; text: string }): FileCalls {
   const { program, module } = parseSync(path, text)
   const mayReachLogs = !OF_LOGS.outside.test(path)
-  const imported = new Map<string, string>()
+  const isClient = path.startsWith('src/kafka/client/')
+  const imported = new Map(isClient ? OF_CLIENT.map(name => [name, name]) : [])
   const checks = new Set<string>()
   for (const { moduleRequest, entries } of module.staticImports)
     for (const { importName, localName, isType } of entries) {
@@ -58,6 +61,8 @@ export function irreversibleCalls({ path, text }: { path: string; text: string }
       if (EVIDENCE_MODULE.test(from) && /^(check|coveredBy)/.test(name)) checks.add(localName.value)
       const isOfFiles = /^(node:)?fs\b/.test(from) && (FILE_FUNCTIONS.test(name) || /^(\*|promises)$/.test(name))
       const isOfLogs = mayReachLogs && from.includes('/log/') && OF_LOGS.imports.test(name)
+      if (((isClient && from.startsWith('.')) || from.includes('kafka/client/')) && [...OF_CLIENT, '*'].includes(name))
+        imported.set(localName.value, name)
       if ((isOfFiles && !path.startsWith('src/broker/log/')) || isOfLogs || REQUESTS.test(name) || SENDERS.test(name))
         imported.set(localName.value, name)
     }

@@ -1,7 +1,8 @@
 /** The requests of a cutover: ACL changes, each broker's view of ACLs, log end offsets, producers, users and quotas. */
 
-import { describeAcls, exactFilter } from '../../kafka/client/acl-requests.ts'
+import { createAcls, deleteAcls, describeAcls } from '../../kafka/client/acl-requests.ts'
 import type { BrokerClient } from '../../kafka/client/broker-client.ts'
+import { requestCluster } from '../../kafka/client/cluster-requests.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
 import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../../kafka/client/partition-requests.ts'
 import { partitionSizes } from '../../kafka/client/partition-sizes.ts'
@@ -11,8 +12,6 @@ import { sourceErrorForCode, sourceErrorOf } from '../../kafka/client/source-err
 import { type UnfinishedTransaction, unfinishedTransactions } from '../../kafka/client/unfinished-transactions.ts'
 import { describeClientQuotas, describeScramUsers } from '../../kafka/client/user-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { CreateAclsApi } from '../../kafka/protocol/messages/30-create-acls.ts'
-import { DeleteAclsApi } from '../../kafka/protocol/messages/31-delete-acls.ts'
 import { DescribeClusterApi } from '../../kafka/protocol/messages/60-describe-cluster.ts'
 import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../../link/ports/index.ts'
 
@@ -22,14 +21,14 @@ const ACLS_PER_REQUEST = 2000
 
 export function sourceAdmin({ pool, brokers: client, connections, timeout }: KafkaClient): SourceAdmin {
   const sizeOf = perBroker(connections, partitionSizes)
-  const inPortions = (change: typeof createAcls) => async (acls: readonly AclBinding[], signal: AbortSignal) => {
+  const inPortions = (change: typeof createPortion) => async (acls: readonly AclBinding[], signal: AbortSignal) => {
     for (let from = 0; from < acls.length; from += ACLS_PER_REQUEST)
       await timeout.run(stop => change(pool, acls.slice(from, from + ACLS_PER_REQUEST), stop), signal)
   }
   return {
     mayAlterAcls: signal => timeout.run(stop => mayAlterAcls(pool, stop), signal),
-    createAcls: inPortions(createAcls),
-    deleteAcls: inPortions(deleteAcls),
+    createAcls: inPortions(createPortion),
+    deleteAcls: inPortions(deletePortion),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
     logEndOffsets: (topics, signal) => timeout.run(stop => logEndOffsets({ pool, client }, topics, stop), signal),
     partitionSize: led => timeout.run(stop => sizeOf(led.leader, led, stop)),
@@ -49,8 +48,7 @@ async function ofAllCoordinators(pool: BrokerPool, signal: AbortSignal): Promise
 function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | undefined> {
   return pool.sendToAny(async broker => {
     if (broker.versionFor(DescribeClusterApi.key) === undefined) return undefined
-    const request = { includeClusterAuthorizedOperations: true, includeFencedBrokers: false }
-    const { response } = await broker.send(DescribeClusterApi, request, { signal })
+    const response = await requestCluster(broker, { withPermissions: true }, signal)
     check(response, 'describing the cluster')
     const operations = response.clusterAuthorizedOperations
     // Kafka omits the operations as a negative number, and returns none to a principal without Describe.
@@ -58,22 +56,20 @@ function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | 
   }, signal)
 }
 
-async function createAcls(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {
-  const creations = acls.map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
+async function createPortion(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {
   let attempts = 0
-  const { response } = await pool.sendToAny(broker => {
+  const results = await pool.sendToAny(broker => {
     attempts++
-    return broker.send(CreateAclsApi, { creations }, { signal })
+    return createAcls(broker, acls, signal)
   }, signal)
   // The caller must know that the first broker may still create the ACLs, even after they have been deleted.
   if (attempts > 1) throw new SourceError('retriable', 'creating ACLs: a source broker did not respond')
-  for (const result of response.results) checkAclChange(result, 'creating ACLs')
+  for (const result of results) checkAclChange(result, 'creating ACLs')
 }
 
-async function deleteAcls(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {
-  const filters = acls.map(exactFilter)
-  const { response } = await pool.sendToAny(broker => broker.send(DeleteAclsApi, { filters }, { signal }), signal)
-  for (const result of response.filterResults) checkAclChange(result, 'deleting ACLs')
+async function deletePortion(pool: BrokerPool, acls: readonly AclBinding[], signal: AbortSignal): Promise<void> {
+  const results = await pool.sendToAny(broker => deleteAcls(broker, acls, signal), signal)
+  for (const result of results) checkAclChange(result, 'deleting ACLs')
 }
 
 function checkAclChange(result: { errorCode: number; errorMessage: string | null }, action: string): void {

@@ -3,7 +3,8 @@
  * report its own defaults instead of those in the Kafka brokers' files, and a promote would then apply the wrong
  * retention.
  */
-import { describeConfigs, type TopicConfigResults } from '../../kafka/client/cluster-requests.ts'
+
+import { describeConfigs, describeResource, type TopicConfigResults } from '../../kafka/client/config-requests.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
@@ -11,7 +12,6 @@ import { DescribeConfigsApi } from '../../kafka/protocol/messages/32-describe-co
 import { DescribeDelegationTokenApi } from '../../kafka/protocol/messages/41-describe-delegation-token.ts'
 import { SourceError } from '../../link/ports/index.ts'
 
-const TOPIC_RESOURCE = 2
 const DOCUMENTATION_VERSION = 3
 /** How every release of Lockstep documents `retention.ms`. Reading it needs no permission beyond those of a link. */
 const LOCKSTEP_DOCUMENTATION = 'Age above which segments are deleted'
@@ -33,7 +33,7 @@ export async function authoritativeConfigs(
   const { signal } = options
   const describeAt = async (connection: BrokerConnection): Promise<TopicConfigResults | undefined> => {
     if (joinedNodes.get(connection)) return undefined
-    const results = await describeConfigs(connection, topics, options)
+    const results = await describeConfigs(connection, 'topic', topics, options)
     const described = [...results.values()].find(({ errorCode }) => errorCode === ErrorCode.NONE)
     return described && (await isJoinedNode(connection, described.resourceName, signal)) ? undefined : results
   }
@@ -52,10 +52,9 @@ async function isJoinedNode(connection: BrokerConnection, topic: string, signal?
   // A joined node serves the token APIs like a Kafka broker. A standalone node does not.
   if (!connection.brokerApis.has(DescribeDelegationTokenApi.key)) return false
   if ((connection.versionFor(DescribeConfigsApi.key) ?? 0) < DOCUMENTATION_VERSION) return false
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configurationKeys: ['retention.ms'] }]
-  const { response } = await connection.send(DescribeConfigsApi, { resources, includeDocumentation: true }, { signal })
-  const [result] = response.results
-  if (result?.errorCode !== ErrorCode.NONE)
+  const options = { keys: ['retention.ms'], includeDocumentation: true, signal }
+  const result = await describeResource(connection, 'topic', topic, options)
+  if (result.errorCode !== ErrorCode.NONE)
     throw new SourceError('retriable', `topic ${topic} changed while its configs were described`)
   const isNode = result.configs.some(({ documentation }) => documentation?.startsWith(LOCKSTEP_DOCUMENTATION))
   joinedNodes.set(connection, isNode)

@@ -1,7 +1,7 @@
 /** Checks of a source: the probe of a running link, and the survey of a preflight. */
 
 import type { Clock } from '../../core/async/clock.ts'
-import { describeBrokerConfig } from '../../kafka/client/cluster-requests.ts'
+import { describeBrokerConfig } from '../../kafka/client/config-requests.ts'
 import { describeAllTopics } from '../../kafka/client/kafka-client.ts'
 import { fetchMetadata } from '../../kafka/client/metadata-request.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'

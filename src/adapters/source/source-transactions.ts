@@ -2,11 +2,11 @@
 
 import { partitionOf } from '../../core/vocabulary/cluster-metadata.ts'
 import { BrokerError } from '../../kafka/client/broker-error.ts'
-import { listTransactions } from '../../kafka/client/cluster-requests.ts'
 import { describeProducers, type ProducerState } from '../../kafka/client/partition-requests.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { type Connections, perBroker } from '../../kafka/client/shared-requests.ts'
 import { sourceErrorOf } from '../../kafka/client/source-error-of.ts'
+import { listTransactions } from '../../kafka/client/unfinished-transactions.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type {
   DescribedTransactions,

@@ -1,6 +1,7 @@
 /** Requests about a source cluster and the configs of its topics, which any broker serves. */
 
-import type { TopicConfigResults } from '../../kafka/client/cluster-requests.ts'
+import { requestCluster } from '../../kafka/client/cluster-requests.ts'
+import type { TopicConfigResults } from '../../kafka/client/config-requests.ts'
 import { fetchMetadata } from '../../kafka/client/metadata-request.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { mergingNames, type NamesCall } from '../../kafka/client/shared-requests.ts'
@@ -34,8 +35,7 @@ export async function describeCluster(pool: BrokerPool, signal?: AbortSignal): P
 }
 
 async function fetchCluster(connection: BrokerConnection, signal?: AbortSignal): Promise<SourceClusterFacts> {
-  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false }
-  const { response } = await connection.send(DescribeClusterApi, request, { signal })
+  const response = await requestCluster(connection, {}, signal)
   if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'describing the cluster')
   const brokers: SourceBroker[] = response.brokers.map(({ brokerId, host, port, rack }) => ({
     id: brokerId,
@@ -72,9 +72,12 @@ export class SourceConfigs {
     const distinct = new Map<string, Map<string, SourceTopicConfig>>()
     for (const topic of names) {
       const result = results.get(topic)
-      if (!result || result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
-      if (result.errorCode !== ErrorCode.NONE)
-        throw sourceErrorForCode(result.errorCode, `describing the configs of topic ${topic}`)
+      if (result?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
+      if (result?.errorCode !== ErrorCode.NONE)
+        throw sourceErrorForCode(
+          result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+          `describing the configs of topic ${topic}`,
+        )
       const text = result.configs.map(({ value }) => value).join()
       const known = distinct.get(text)
       const configs =

@@ -1,6 +1,7 @@
 /** The Kafka client for the partitions of a source cluster or a joined cluster. The caller chooses the broker. */
 import { completeBytes } from '../protocol/batches/batch-iteration.ts'
-import { describeConfig, describeWriteDenial } from './cluster-requests.ts'
+import { describeWriteDenial } from './acl-requests.ts'
+import { describeConfig } from './config-requests.ts'
 import { explainEmptyFetch } from './empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,

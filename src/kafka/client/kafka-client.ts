@@ -3,7 +3,8 @@
 import { SerialQueue } from '../../core/async/serial-queue.ts'
 import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
-import { type Acl, describeAcls } from './acl-requests.ts'
+import type { Acl } from '../protocol/admin-entries.ts'
+import { describeAcls } from './acl-requests.ts'
 import { BrokerClient } from './broker-client.ts'
 import {
   type BatchRange,

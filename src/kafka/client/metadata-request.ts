@@ -6,6 +6,8 @@ import { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../protocol/messages/03-metadata.ts'
+import { complete } from './broker-error.ts'
+import type { Connection } from './shared-requests.ts'
 import { sourceErrorForCode } from './source-error-of.ts'
 
 /** The result for one requested topic. */
@@ -34,29 +36,50 @@ const OPERATIONS_VERSION = 8
 /** The READ and WRITE bits of the authorized operations, and their value when the broker omits them. */
 const READ_BIT = 1 << 3
 const WRITE_BIT = 1 << 4
-const OPERATIONS_OMITTED = -2147483648
+export const OPERATIONS_OMITTED = -2147483648
+
+/** Never creates a topic. */
+async function sendMetadata(
+  to: Connection,
+  names: readonly string[] | 'all',
+  { signal, withPermissions = false }: MetadataOptions = {},
+): Promise<MetadataResponse> {
+  const topics = names === 'all' ? null : [...new Set(names)].map(name => ({ name }))
+  const includeTopicAuthorizedOperations =
+    withPermissions && (to.versionFor(MetadataApi.key) ?? 0) >= OPERATIONS_VERSION
+  const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations }
+  const { response } = await to.send(MetadataApi, request, { signal })
+  if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'requesting metadata')
+  return response
+}
+
+/** The response as it is. Rejects if it omits a named topic. */
+export const requestMetadata: typeof sendMetadata = async (to, names, options) => {
+  const response = await sendMetadata(to, names, options)
+  complete('Metadata', response.topics, names === 'all' ? 0 : new Set(names).size)
+  return response
+}
 
 /** With an empty list of names, the result has only the brokers and the cluster id. */
 export async function fetchMetadata(
   connection: BrokerConnection,
   names: readonly string[] | 'all',
-  { signal, withPermissions = false }: MetadataOptions = {},
+  options?: MetadataOptions,
 ): Promise<MetadataResult> {
-  const topics = names === 'all' ? null : names.map(name => ({ name }))
   const version = connection.versionFor(MetadataApi.key, { min: 4, max: Number.POSITIVE_INFINITY })
   if (version === undefined)
     throw new SourceError(
       'unsupported-version',
       `${connection.host}:${connection.port} is older than Kafka 2.1, or is a controller and not a broker`,
     )
-  const includeTopicAuthorizedOperations = withPermissions && version >= OPERATIONS_VERSION
-  const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations }
-  const { response } = await connection.send(MetadataApi, request, { version, signal })
-  if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'requesting metadata')
+  const response = await sendMetadata(connection, names, options)
+  const topics = new Map(response.topics.map(topic => [topic.name ?? '', topicResult(topic)]))
+  for (const name of names === 'all' ? [] : names)
+    if (!topics.has(name)) topics.set(name, { kind: 'unavailable', errorCode: ErrorCode.LEADER_NOT_AVAILABLE })
   return {
     clusterId: response.clusterId ?? '',
     brokers: response.brokers.map(({ nodeId, host, port, rack }) => ({ id: nodeId, host, port, rack })),
-    topics: new Map(response.topics.map(topic => [topic.name ?? '', topicResult(topic)])),
+    topics,
   }
 }
 

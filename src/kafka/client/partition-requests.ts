@@ -5,11 +5,12 @@ import { abortedBatchesOf } from '../protocol/batches/committed-batches.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { FetchApi } from '../protocol/messages/01-fetch.ts'
 import { ListOffsetsApi } from '../protocol/messages/02-list-offsets.ts'
+import { DeleteRecordsApi } from '../protocol/messages/21-delete-records.ts'
 import { OffsetForLeaderEpochApi } from '../protocol/messages/23-offset-for-leader-epoch.ts'
 import { WriteTxnMarkersApi } from '../protocol/messages/27-write-txn-markers.ts'
 import { DescribeProducersApi } from '../protocol/messages/61-describe-producers.ts'
 import { checked } from './broker-error.ts'
-import type { SharedApi } from './shared-requests.ts'
+import type { Connection, SharedApi } from './shared-requests.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -21,7 +22,7 @@ export interface TopicPartition {
 
 const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
 
-const byTopic = <Item extends TopicPartition, Entry>(items: readonly Item[], entryOf: (item: Item) => Entry) =>
+export const byTopic = <Item extends TopicPartition, Entry>(items: readonly Item[], entryOf: (item: Item) => Entry) =>
   [...Map.groupBy(items, ({ topic }) => topic)].map(([name, ofTopic]) => ({
     name,
     topic: name,
@@ -198,6 +199,20 @@ export const writeEndMarkers: SharedApi<TopicPartition & { producer: ProducerSta
     const { response } = await connection.send(WriteTxnMarkersApi, { markers })
     return entriesOf('WriteTxnMarkers', response.markers[0]?.topics ?? [])
   },
+}
+
+/** The result is a lookup of the new log start offsets, which throws BrokerError. */
+export async function deleteRecords(
+  to: Connection,
+  items: readonly (TopicPartition & { readonly offset: number })[],
+  timeoutMs: number,
+): Promise<(item: TopicPartition) => number> {
+  const topics = byTopic(items, ({ partition, offset }) => ({
+    partitionIndex: partition,
+    offset: offsetToWire(offset),
+  }))
+  const entryOf = entriesOf('DeleteRecords', (await to.send(DeleteRecordsApi, { topics, timeoutMs })).response.topics)
+  return item => offsetFromWire(entryOf(item).lowWatermark)
 }
 
 export interface FetchRange extends TopicPartition {

@@ -1,32 +1,20 @@
-/** Requests that create, grow, configure and delete topics. The caller reads the error code of each result. */
+/** Requests that create, grow, reassign and delete topics. The caller reads the error code of each result. */
 
 import type { Uuid } from '../../core/uuid.ts'
 import { checkRemoval, type RemovalEvidence } from '../../core/vocabulary/evidence.ts'
 import { withThrottle } from '../network/mutation-quota.ts'
+import { type ItemResult, type NewTopic, topicEntry } from '../protocol/admin-entries.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { CreateTopicsApi, type CreateTopicsResponse } from '../protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi, type DeleteTopicsResponse } from '../protocol/messages/20-delete-topics.ts'
 import { CreatePartitionsApi, type CreatePartitionsResponse } from '../protocol/messages/37-create-partitions.ts'
+import { AlterPartitionReassignmentsApi } from '../protocol/messages/45-alter-partition-reassignments.ts'
 import {
-  IncrementalAlterConfigsApi,
-  type IncrementalAlterConfigsResponse,
-} from '../protocol/messages/44-incremental-alter-configs.ts'
+  ListPartitionReassignmentsApi,
+  type ListPartitionReassignmentsResponse,
+} from '../protocol/messages/46-list-partition-reassignments.ts'
+import { complete } from './broker-error.ts'
 import type { Connection } from './shared-requests.ts'
-
-export interface NewTopic {
-  readonly name: string
-  /** -1 is the cluster's default, as for `replicationFactor`. */
-  readonly partitions: number
-  readonly replicationFactor: number
-  /** The replicas of each partition. */
-  readonly assignments?: Iterable<readonly [number, readonly number[]]>
-  readonly configs: Iterable<readonly [string, string | null]>
-}
-
-export interface ConfigAlteration {
-  readonly name: string
-  /** A null value deletes the override. */
-  readonly changes: Iterable<readonly [string, string | null]>
-}
 
 interface Options {
   readonly validateOnly: boolean
@@ -37,24 +25,15 @@ interface Options {
 
 /** Below the default request timeout, so that the controller's response arrives. */
 const CONTROLLER_TIMEOUT_MS = 20_000
-const TOPIC_RESOURCE = 2
-const SET = 0
-const DELETE = 1
 
 export async function createTopics(
   connection: Connection,
   newTopics: readonly NewTopic[],
   { validateOnly, timeoutMs = CONTROLLER_TIMEOUT_MS, signal }: Options,
 ): Promise<CreateTopicsResponse['topics']> {
-  const topics = newTopics.map(({ name, partitions, replicationFactor, assignments = [], configs }) => ({
-    name,
-    numPartitions: partitions,
-    replicationFactor,
-    assignments: [...assignments].map(([partitionIndex, brokerIds]) => ({ partitionIndex, brokerIds })),
-    configs: [...configs].map(([key, value]) => ({ name: key, value })),
-  }))
+  const topics = newTopics.map(topicEntry)
   const { response } = await connection.send(CreateTopicsApi, { topics, timeoutMs, validateOnly }, { signal })
-  return withThrottle(response.topics, response.throttleTimeMs)
+  return withThrottle(complete('CreateTopics', response.topics, topics.length), response.throttleTimeMs)
 }
 
 export async function createPartitions(
@@ -68,24 +47,7 @@ export async function createPartitions(
     { topics, timeoutMs, validateOnly: false },
     { signal },
   )
-  return withThrottle(response.results, response.throttleTimeMs)
-}
-
-export const configOperations = (changes: ConfigAlteration['changes']) =>
-  [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET }))
-
-export async function alterTopicConfigs(
-  connection: Connection,
-  alterations: readonly ConfigAlteration[],
-  { validateOnly, signal }: Omit<Options, 'timeoutMs'>,
-): Promise<IncrementalAlterConfigsResponse['responses']> {
-  const resources = alterations.map(({ name: resourceName, changes }) => ({
-    resourceType: TOPIC_RESOURCE,
-    resourceName,
-    configs: configOperations(changes),
-  }))
-  const { response } = await connection.send(IncrementalAlterConfigsApi, { resources, validateOnly }, { signal })
-  return response.responses
+  return withThrottle(complete('CreatePartitions', response.results, topics.length), response.throttleTimeMs)
 }
 
 /** With `topicIds`, a late request cannot delete a successor of these topics. */
@@ -104,5 +66,24 @@ export async function deleteTopics(
   const topics = topicIds?.map(topicId => ({ name: null, topicId })) ?? []
   const request = { topics, topicNames: topicIds ? [] : topicNames, timeoutMs }
   const { response } = await connection.send(DeleteTopicsApi, request, { version, signal })
-  return withThrottle(response.responses, response.throttleTimeMs)
+  return withThrottle(complete('DeleteTopics', response.responses, topicNames.length), response.throttleTimeMs)
+}
+
+export const listReassignments = async (
+  to: Connection,
+  name: string,
+  partitionIndexes: readonly number[],
+): Promise<ListPartitionReassignmentsResponse> =>
+  (await to.send(ListPartitionReassignmentsApi, { topics: [{ name, partitionIndexes }] })).response
+
+/** Null replicas cancel a pending reassignment. */
+export async function reassignPartitions(
+  to: Connection,
+  name: string,
+  partitions: readonly { readonly partitionIndex: number; readonly replicas: readonly number[] | null }[],
+): Promise<readonly ItemResult[]> {
+  const { response } = await to.send(AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
+  if (response.errorCode !== ErrorCode.NONE) return [response]
+  const results = response.responses.flatMap(topic => topic.partitions)
+  return complete('AlterPartitionReassignments', results, partitions.length)
 }

@@ -30,9 +30,9 @@ interface Result {
 const VERSIONS = { min: 0, max: 3 }
 
 export const over =
-  (connection: Connection): SendInVersions =>
+  (to: Connection, signal?: AbortSignal): SendInVersions =>
   async (api, request, versions) =>
-    (await connection.send(api, request, { version: connection.versionFor(api.request.apiKey, versions) })).response
+    (await to.send(api, request, { version: to.versionFor(api.request.apiKey, versions), signal })).response
 
 /** With a transactional id, this ends its open transaction and fences its earlier producers. */
 export const initProducerId = (

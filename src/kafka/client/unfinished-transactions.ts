@@ -1,9 +1,12 @@
-/** Lists the transactions of one coordinator that have yet to write their markers. */
+/** Lists and describes the transactions of one coordinator, such as those that have yet to write their markers. */
 import { ErrorCode } from '../protocol/errors.ts'
-import { DescribeTransactionsApi } from '../protocol/messages/65-describe-transactions.ts'
-import { ListTransactionsApi } from '../protocol/messages/66-list-transactions.ts'
-import { checked } from './broker-error.ts'
-import type { Connection } from './shared-requests.ts'
+import {
+  DescribeTransactionsApi,
+  type DescribeTransactionsResponse,
+} from '../protocol/messages/65-describe-transactions.ts'
+import { ListTransactionsApi, type ListTransactionsResponse } from '../protocol/messages/66-list-transactions.ts'
+import { checked, complete } from './broker-error.ts'
+import type { Connection, SharedApi } from './shared-requests.ts'
 
 export interface UnfinishedTransaction {
   readonly transactionalId: string
@@ -18,13 +21,9 @@ const STATES = [ONGOING, 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
 /** The broker omits the transactional ids that the principal may not describe. */
 export async function unfinishedTransactions(to: Connection, signal?: AbortSignal): Promise<UnfinishedTransaction[]> {
-  const listed = await to.send(ListTransactionsApi, { stateFilters: STATES, producerIdFilters: [] }, { signal })
-  const transactionalIds = checked('ListTransactions', listed.response).transactionStates.map(
-    one => one.transactionalId,
-  )
-  if (transactionalIds.length === 0) return []
-  const { response } = await to.send(DescribeTransactionsApi, { transactionalIds }, { signal })
-  return response.transactionStates.flatMap(described => {
+  const listed = checked('ListTransactions', await findTransactions(to, { stateFilters: STATES }, signal))
+  const ids = listed.transactionStates.map(one => one.transactionalId)
+  return (await describeTransactions(to, ids, signal)).flatMap(described => {
     if (described.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) return []
     const { transactionalId, producerId, transactionState, topics } = checked('DescribeTransactions', described)
     if (!STATES.includes(transactionState)) return []
@@ -35,4 +34,31 @@ export async function unfinishedTransactions(to: Connection, signal?: AbortSigna
       isEnding: transactionState !== ONGOING,
     }
   })
+}
+
+export const findTransactions = async (
+  to: Connection,
+  filters: { readonly stateFilters?: readonly string[]; readonly producerIdFilters?: readonly bigint[] },
+  signal?: AbortSignal,
+): Promise<ListTransactionsResponse> =>
+  (await to.send(ListTransactionsApi, { stateFilters: [], producerIdFilters: [], ...filters }, { signal })).response
+
+export async function describeTransactions(
+  to: Connection,
+  transactionalIds: readonly string[],
+  signal?: AbortSignal,
+): Promise<Readonly<DescribeTransactionsResponse['transactionStates']>> {
+  if (transactionalIds.length === 0) return []
+  const { response } = await to.send(DescribeTransactionsApi, { transactionalIds }, { signal })
+  return complete('DescribeTransactions', response.transactionStates, new Set(transactionalIds).size)
+}
+
+/** Takes a producer id. The result is empty unless this broker coordinates the producer. */
+export const listTransactions: SharedApi<bigint, ListTransactionsResponse['transactionStates']> = {
+  keyOf: String,
+  async send(connection, producerIdFilters) {
+    const response = await findTransactions(connection, { producerIdFilters })
+    const found = Map.groupBy(checked('ListTransactions', response).transactionStates, ({ producerId }) => producerId)
+    return producerId => found.get(producerId) ?? []
+  },
 }

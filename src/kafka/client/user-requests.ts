@@ -4,13 +4,23 @@ import { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { BrokerConnection } from '../network/broker-connection.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { DescribeClientQuotasApi } from '../protocol/messages/48-describe-client-quotas.ts'
-import { DescribeUserScramCredentialsApi } from '../protocol/messages/50-describe-user-scram-credentials.ts'
+import {
+  DescribeUserScramCredentialsApi,
+  type DescribeUserScramCredentialsResponse,
+} from '../protocol/messages/50-describe-user-scram-credentials.ts'
+import type { Connection } from './shared-requests.ts'
 import { sourceErrorForCode } from './source-error-of.ts'
+
+/** An empty list also means all users. Kafka never responds if it refuses a request whose list is null. */
+export const requestScramUsers = async (
+  to: Connection,
+  signal?: AbortSignal,
+): Promise<DescribeUserScramCredentialsResponse> =>
+  (await to.send(DescribeUserScramCredentialsApi, { users: [] }, { signal })).response
 
 /** The mechanisms of each user. */
 export async function describeScramUsers(to: BrokerConnection, signal: AbortSignal): Promise<Map<string, number[]>> {
-  // An empty list also means all users. Kafka never responds if it refuses a request whose list is null.
-  const { response } = await to.send(DescribeUserScramCredentialsApi, { users: [] }, { signal })
+  const response = await requestScramUsers(to, signal)
   check(response, 'DescribeUserScramCredentials', 'Describe')
   return new Map(response.results.map(({ user, credentialInfos }) => [user, credentialInfos.map(one => one.mechanism)]))
 }

@@ -7,13 +7,13 @@ import { stateTopicName } from '../../adapters/destination/state-topic.ts'
 import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
 import { ConfigSource, effectiveTopicConfig } from '../../broker/metadata/config-resolution.ts'
 import { groupConfigs } from '../../broker/metadata/group-configs.ts'
-import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
 import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import { checked } from '../../kafka/client/broker-error.ts'
+import { describeResource } from '../../kafka/client/config-requests.ts'
 import type { Connection } from '../../kafka/client/shared-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { DescribeConfigsApi, type DescribeConfigsResponse } from '../../kafka/protocol/messages/32-describe-configs.ts'
+import type { DescribeConfigsResponse } from '../../kafka/protocol/messages/32-describe-configs.ts'
 
 type Properties = ReadonlyMap<string, string>
 type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number]
@@ -44,19 +44,15 @@ export interface BrokerFile {
 
 /** The connection must lead to that broker. Rejects if it does not respond or refuses. */
 export async function readBrokerFile(connection: Connection, brokerId: number): Promise<BrokerFile> {
-  const describe = async (resourceType: number, resourceName: string) => {
-    const resources = [{ resourceType, resourceName, configurationKeys: null }]
-    return (await connection.send(DescribeConfigsApi, { resources, includeSynonyms: true })).response.results[0]
-  }
-  const ofBroker = await describe(ConfigResourceType.BROKER, String(brokerId))
-  if (!ofBroker || !isRefusal(ofBroker.errorCode)) {
+  const ofBroker = await describeResource(connection, 'broker', brokerId, { includeSynonyms: true })
+  if (!isRefusal(ofBroker.errorCode)) {
     const { configs } = checked(`DescribeConfigs for broker ${brokerId}`, ofBroker)
     const effective = new Map(configs.map(({ name, value }) => [name, value]))
     return { brokerId, shared: sharedOf(configs), effective }
   }
   // Every node may describe the state topic, and its configs reveal the topic defaults.
-  const ofTopic = await describe(ConfigResourceType.TOPIC, stateTopicName)
-  if (ofTopic?.errorCode !== ErrorCode.NONE) throw new Error(CANNOT_DESCRIBE)
+  const ofTopic = await describeResource(connection, 'topic', stateTopicName, { includeSynonyms: true })
+  if (ofTopic.errorCode !== ErrorCode.NONE) throw new Error(CANNOT_DESCRIBE)
   return { brokerId, shared: topicDefaultsOf(ofTopic.configs), effective: undefined }
 }
 

@@ -7,10 +7,12 @@ import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
 import { explained, isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
 import { JAVA_REPLICAS, minInsyncReplicasOf, OWN_TOPICS } from '../../broker/metadata/placement/own-topics.ts'
 import { usableJavaBrokers } from '../../broker/metadata/placement/usable-brokers.ts'
-import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
+import { complete } from '../../kafka/client/broker-error.ts'
+import { requestMetadata } from '../../kafka/client/metadata-request.ts'
+import type { Connection } from '../../kafka/client/shared-requests.ts'
 import { asValidation } from '../../kafka/network/mutation-quota.ts'
+import { topicEntry } from '../../kafka/protocol/admin-entries.ts'
 import { ErrorCode, errorName } from '../../kafka/protocol/errors.ts'
-import { MetadataApi } from '../../kafka/protocol/messages/03-metadata.ts'
 import { CreateTopicsApi } from '../../kafka/protocol/messages/19-create-topics.ts'
 
 const TIMEOUT_MS = 10_000
@@ -27,18 +29,18 @@ export async function creationProblems(
     .map(({ id }) => id)
   if (brokerIds.length === 0)
     return [`${missing.join(', ')} cannot be created: no Kafka broker accepts replicas. Start or uncordon a broker`]
-  const configs = [
-    ...[...keptTopicConfigs].map(([name, value]) => ({ name, value })),
-    { name: 'min.insync.replicas', value: String(minInsyncReplicasOf(brokerIds.length + 1)) },
-  ]
-  const assignments = [{ partitionIndex: 0, brokerIds }]
-  const topics = missing.map(name => ({ name, numPartitions: -1, replicationFactor: -1, assignments, configs }))
+  const configs = new Map(keptTopicConfigs).set(
+    'min.insync.replicas',
+    String(minInsyncReplicasOf(brokerIds.length + 1)),
+  )
+  const assignments = new Map([[0, brokerIds]])
+  const topics = missing.map(name => topicEntry({ name, partitions: -1, replicationFactor: -1, assignments, configs }))
   const { response } = await controllerRequests.send(
     CreateTopicsApi,
     { topics, timeoutMs: TIMEOUT_MS, validateOnly: true },
     { codes: ({ topics: results }) => results.map(({ errorCode }) => errorCode), repeatable: true },
   )
-  return response.topics
+  return complete('CreateTopics', response.topics, topics.length)
     .map(asValidation)
     .filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
     .map(result => explained(result, { operation: 'CREATE', resource: 'TOPIC', name: result.name }))
@@ -46,12 +48,8 @@ export async function creationProblems(
 }
 
 /** A broker also returns the authorized operations of a topic that does not exist yet. */
-export async function permissionProblems(broker: Pick<BrokerConnection, 'send'>): Promise<string[]> {
-  const { response } = await broker.send(MetadataApi, {
-    topics: OWN_TOPICS.map(name => ({ name })),
-    allowAutoTopicCreation: false,
-    includeTopicAuthorizedOperations: true,
-  })
+export async function permissionProblems(broker: Connection): Promise<string[]> {
+  const response = await requestMetadata(broker, OWN_TOPICS, { withPermissions: true })
   return response.topics.flatMap(({ name, errorCode, topicAuthorizedOperations: granted }) => {
     // The coordinator appends to the state topic locally. A negative value means that the broker did not say.
     const needed = name === stateTopicName ? (['READ'] as const) : (['READ', 'WRITE'] as const)

@@ -43,3 +43,12 @@ test('a group that the node may not describe is listed with what ListGroups has 
     [['other', 'Stable', 1]],
   )
 })
+
+test('a failed description of a group of a newer type is an error, not an unknown group', async () => {
+  const group = { groupId: 'new', groupState: 'Dead', groupType: 'consumer' }
+  const send = async (api: unknown) => {
+    const errorCode = api === DescribeGroupsApi ? ErrorCode.NONE : ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    return { response: { errorCode: 0, groups: [{ ...group, errorCode }] } }
+  }
+  await rejects(list([1], [1], { ...withoutGroups, send }), /COORDINATOR_LOAD_IN_PROGRESS/)
+})

@@ -6,6 +6,8 @@ import {
 } from '../../adapters/destination/groups/group-coordinators.ts'
 import { isRefusal } from '../../broker/metadata/missing-permission.ts'
 import { BrokerError, checked } from '../../kafka/client/broker-error.ts'
+import { deleteGroup } from '../../kafka/client/group-changes.ts'
+import { describeGroups } from '../../kafka/client/group-members.ts'
 import {
   describeShareGroupOffsets,
   listGroups,
@@ -15,14 +17,7 @@ import {
 } from '../../kafka/client/group-requests.ts'
 import { type BrokerCall, perBroker, type SharedApi } from '../../kafka/client/shared-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { DescribeGroupsApi } from '../../kafka/protocol/messages/15-describe-groups.ts'
-import { DeleteGroupsApi } from '../../kafka/protocol/messages/42-delete-groups.ts'
-import { ConsumerGroupDescribeApi } from '../../kafka/protocol/messages/69-consumer-group-describe.ts'
-import { ShareGroupDescribeApi } from '../../kafka/protocol/messages/77-share-group-describe.ts'
-import {
-  StreamsGroupDescribeApi,
-  type StreamsGroupDescribeResponse,
-} from '../../kafka/protocol/messages/89-streams-group-describe.ts'
+import type { StreamsGroupDescribeResponse } from '../../kafka/protocol/messages/89-streams-group-describe.ts'
 import type { GroupAdmin, GroupLagView, GroupView } from '../../rest/cluster-ports.ts'
 import { forRest, refusal } from '../client/rest/rest-errors.ts'
 import { classicView, foreignView, lagViews, modernView } from './group-admin.ts'
@@ -47,7 +42,7 @@ export class BrokerGroupAdmin implements GroupAdmin {
     const { brokers } = options
     this.#options = options
     this.#coordinators = new GroupCoordinators(options)
-    this.#describe = perBroker(brokers, describeGroups)
+    this.#describe = perBroker(brokers, groupViews)
     this.#offsets = perBroker(brokers, offsetFetch)
     this.#shareOffsets = perBroker(brokers, describeShareGroupOffsets)
   }
@@ -102,7 +97,7 @@ export class BrokerGroupAdmin implements GroupAdmin {
   async deleteGroup(groupId: string): Promise<void> {
     await this.#atCoordinator(groupId, async brokerId => {
       const to = await this.#options.brokers.to(brokerId)
-      checked('DeleteGroups', (await to.send(DeleteGroupsApi, { groupsNames: [groupId] })).response.results[0])
+      checked('DeleteGroups', await deleteGroup(to, groupId))
     })
   }
 
@@ -112,9 +107,6 @@ export class BrokerGroupAdmin implements GroupAdmin {
     throw refusal(result, new BrokerError(`A request for group ${groupId}`, result).message)
   }
 }
-
-/** These versions report an unknown group, or one of another protocol, as Dead. */
-const DESCRIBE_GROUPS = { min: 0, max: 5 }
 
 /** An active task reads its partition of each input topic of its subtopology. */
 function streamsView({
@@ -143,34 +135,18 @@ function streamsView({
 }
 
 /** The result is undefined for an unknown group. */
-const describeGroups: SharedApi<string, GroupView | undefined> = {
+const groupViews: SharedApi<string, GroupView | undefined> = {
   keyOf: groupId => groupId,
   itemsMax: 1000,
   async send(connection, groups) {
-    const version = connection.versionFor(DescribeGroupsApi.key, DESCRIBE_GROUPS)
-    const { response } = await connection.send(DescribeGroupsApi, { groups }, { version })
-    const classic = new Map(response.groups.map(group => [group.groupId, group]))
-    const modern = new Map<string, GroupView>()
-    const undescribed = (): string[] => groups.filter(id => classic.get(id)?.groupState === 'Dead' && !modern.has(id))
-    for (const type of ['consumer', 'share'] as const) {
-      const request = { groupIds: undescribed(), includeAuthorizedOperations: false }
-      const { key } = type === 'consumer' ? ConsumerGroupDescribeApi : ShareGroupDescribeApi
-      if (request.groupIds.length === 0 || connection.versionFor(key) === undefined) continue
-      const { response: described } = await (type === 'consumer'
-        ? connection.send(ConsumerGroupDescribeApi, request)
-        : connection.send(ShareGroupDescribeApi, request))
-      for (const group of described.groups)
-        if (group.errorCode === ErrorCode.NONE) modern.set(group.groupId, modernView(type, group))
-    }
-    const groupIds = undescribed()
-    if (groupIds.length > 0 && connection.versionFor(StreamsGroupDescribeApi.key) !== undefined) {
-      const request = { groupIds, includeAuthorizedOperations: false }
-      for (const group of (await connection.send(StreamsGroupDescribeApi, request)).response.groups)
-        if (group.errorCode === ErrorCode.NONE) modern.set(group.groupId, streamsView(group))
-    }
+    const resultsOf = await describeGroups(connection, groups)
     return groupId => {
-      const group = checked(`DescribeGroups for group ${groupId}`, classic.get(groupId))
-      return group.groupState === 'Dead' ? modern.get(groupId) : classicView(group)
+      const results = resultsOf(groupId)
+      if (results.length === 0) return undefined
+      const found = results.find(one => one?.errorCode === ErrorCode.NONE) ?? results[0]
+      const group = checked(`DescribeGroups for group ${groupId}`, found)
+      if (group.type === 'classic') return classicView(group)
+      return group.type === 'streams' ? streamsView(group) : modernView(group.type, group)
     }
   },
 }

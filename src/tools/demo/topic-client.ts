@@ -6,12 +6,12 @@ import { offsetFromWire } from '../../core/offset.ts'
 import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { checked } from '../../kafka/client/broker-error.ts'
 import { type KafkaClient, openKafkaClient } from '../../kafka/client/kafka-client.ts'
+import { initProducerId, over } from '../../kafka/client/transaction-requests.ts'
 import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import { scanBatches } from '../../kafka/protocol/batches/batch-scan.ts'
 import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
 import { ProduceApi } from '../../kafka/protocol/messages/00-produce.ts'
-import { InitProducerIdApi } from '../../kafka/protocol/messages/22-init-producer-id.ts'
 
 const FETCH_BYTES = 4 * 1024 * 1024
 const ACKS_ALL = -1
@@ -50,8 +50,7 @@ export class TopicClient {
   }
 
   async initProducerId(): Promise<{ producerId: bigint; producerEpoch: number }> {
-    const { response } = await this.leader.send(InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: 0 })
-    const { producerId, producerEpoch } = checked('InitProducerId', response)
+    const { producerId, producerEpoch } = checked('InitProducerId', await initProducerId(over(this.leader)))
     return { producerId, producerEpoch }
   }
 

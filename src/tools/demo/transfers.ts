@@ -3,9 +3,9 @@
 import { sleep } from '../../core/async/clock.ts'
 import { retryUntil } from '../../core/async/time-limit.ts'
 import { checked, hasErrorCode } from '../../kafka/client/broker-error.ts'
+import { findCoordinators } from '../../kafka/client/group-requests.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { FindCoordinatorApi } from '../../kafka/protocol/messages/10-find-coordinator.ts'
 import { InitProducerIdApi } from '../../kafka/protocol/messages/22-init-producer-id.ts'
 import { EndTxnApi } from '../../kafka/protocol/messages/26-end-txn.ts'
 import type { DemoStage } from './demo-stage.ts'
@@ -41,7 +41,7 @@ export async function runTransfers(
   const retried = <T extends { errorCode: number }>(api: string, send: () => Promise<{ response: T }>): Promise<T> =>
     retrying(async () => checked(api, (await send()).response))
   // The first lookup creates the coordinator's topic.
-  await leader.send(FindCoordinatorApi, { coordinatorKeys: [transactionalId], keyType: TRANSACTION_KEY })
+  await findCoordinators(leader, [transactionalId], { keyType: TRANSACTION_KEY })
   let producer: { producerId: bigint; producerEpoch: number } = await retried('InitProducerId', () =>
     leader.send(InitProducerIdApi, { transactionalId, transactionTimeoutMs: 60_000 }),
   )

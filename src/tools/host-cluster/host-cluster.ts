@@ -7,6 +7,8 @@ import type { GroupMembership } from '../../core/vocabulary/group-members.ts'
 import { isTransientSourceError, SourceError } from '../../core/vocabulary/source-error.ts'
 import type { BrokerClient } from '../../kafka/client/broker-client.ts'
 import { BrokerError, checked } from '../../kafka/client/broker-error.ts'
+import { type ConfigOwner, describeResource } from '../../kafka/client/config-requests.ts'
+import { commitOffsets } from '../../kafka/client/group-changes.ts'
 import { groupMembers } from '../../kafka/client/group-members.ts'
 import {
   findCoordinators,
@@ -16,16 +18,14 @@ import {
   storedOffsets,
 } from '../../kafka/client/group-requests.ts'
 import { type KafkaClient, openKafkaClient } from '../../kafka/client/kafka-client.ts'
+import { requestMetadata } from '../../kafka/client/metadata-request.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { keyOf } from '../../kafka/client/properties/client-properties.ts'
 import { clientSchema } from '../../kafka/client/properties/parse-client-properties.ts'
-import { perBroker } from '../../kafka/client/shared-requests.ts'
+import { type Connection, perBroker } from '../../kafka/client/shared-requests.ts'
 import { sourceErrorOf } from '../../kafka/client/source-error-of.ts'
-import type { CallableApi } from '../../kafka/network/broker-connection.ts'
 import { ErrorCode, errorName, errorOf } from '../../kafka/protocol/errors.ts'
-import { MetadataApi, type MetadataResponse } from '../../kafka/protocol/messages/03-metadata.ts'
-import { OffsetCommitApi } from '../../kafka/protocol/messages/08-offset-commit.ts'
-import { DescribeConfigsApi } from '../../kafka/protocol/messages/32-describe-configs.ts'
+import type { MetadataResponse } from '../../kafka/protocol/messages/03-metadata.ts'
 import { linkSchema } from '../../link/config/link-schema.ts'
 
 export type HostTopic = MetadataResponse['topics'][number] & { readonly name: string }
@@ -80,11 +80,9 @@ export class HostCluster {
     return this.#pool.brokers.map(({ id }) => id)
   }
 
-  async send<Q, R>(broker: number | 'any', api: CallableApi<Q, R>, request: NoInfer<Q>): Promise<R> {
+  async send<T>(broker: number | 'any', request: (to: Connection) => Promise<T>): Promise<T> {
     try {
-      if (broker === 'any') return (await this.#pool.sendToAny(connection => connection.send(api, request))).response
-      const connection = await this.#pool.sharedTo(broker)
-      return (await connection.send(api, request)).response
+      return await (broker === 'any' ? this.#pool.sendToAny(request) : this.#pool.sharedTo(broker).then(request))
     } catch (error) {
       throw sourceErrorOf(error)
     }
@@ -122,20 +120,19 @@ export class HostCluster {
     topic: HostTopic,
     offsets: readonly (readonly [number, number])[],
   ): Promise<void> {
-    const partitions = offsets.map(([partitionIndex, offset]) => ({
-      partitionIndex,
-      committedOffset: BigInt(offset),
-      committedMetadata: '',
+    const commits = offsets.map(([partition, offset]) => ({
+      topic: topic.name,
+      topicId: topic.topicId,
+      partition,
+      offset,
     }))
-    const request = { groupId, memberId: '', topics: [{ name: topic.name, topicId: topic.topicId, partitions }] }
-    const { topics } = await this.send(await this.coordinatorOf(groupId), OffsetCommitApi, request)
-    for (const result of topics.flatMap(committed => committed.partitions)) checkResult(result, 'commit offsets')
+    const codes = await this.send(await this.coordinatorOf(groupId), to => commitOffsets(to, groupId, commits))
+    for (const errorCode of codes) checkResult({ errorCode }, 'commit offsets')
   }
 
   /** Fresh metadata of the named topics, or of all topics that the principal may describe. */
   async topics(names?: readonly string[], broker: number | 'any' = 'any'): Promise<HostTopic[]> {
-    const request = { topics: names?.map(name => ({ name })) ?? null, allowAutoTopicCreation: false }
-    const { brokers, topics } = await this.send(broker, MetadataApi, request)
+    const { brokers, topics } = await this.send(broker, to => requestMetadata(to, names ?? 'all'))
     this.#pool.learnBrokers(brokers.map(({ nodeId, ...address }) => ({ id: nodeId, ...address })))
     return topics.map(topic => {
       checkResult(topic, `describe topic "${topic.name}"`)
@@ -147,14 +144,13 @@ export class HostCluster {
   /** The effective configs of a resource, as one broker sees them. */
   async configs(
     broker: number | 'any',
-    resourceType: number,
+    owner: ConfigOwner,
     resourceName: string,
-    configurationKeys: string[] | null = null,
+    keys?: string[],
   ): Promise<Map<string, string | null>> {
-    const resources = [{ resourceType, resourceName, configurationKeys }]
-    const { results } = await this.send(broker, DescribeConfigsApi, { resources })
-    for (const result of results) checkResult(result, 'describe configs')
-    return new Map(results.flatMap(({ configs }) => configs.map(({ name, value }) => [name, value])))
+    const result = await this.send(broker, to => describeResource(to, owner, resourceName, { keys }))
+    checkResult(result, 'describe configs')
+    return new Map(result.configs.map(({ name, value }) => [name, value]))
   }
 
   /** Repeats `work` after transient errors, for up to `default.api.timeout.ms`. */

@@ -8,8 +8,6 @@ import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { SourceError } from '../../link/ports/index.ts'
 import { type HostCluster, type HostTopic, transientError } from './host-cluster.ts'
 
-const BROKER_RESOURCE = 4
-const BROKER_LOGGER_RESOURCE = 8
 const REMEDY = 'Use `lockstep mirror failover`, or stop all Lockstep nodes first.'
 
 /** Waits until the controller has fenced nodes that have just died, and returns all topics. Rejects if a node runs. */
@@ -54,11 +52,11 @@ async function requireKafkaBroker(cluster: HostCluster, id: number, remedy: stri
 
 async function isLockstepNode(cluster: HostCluster, id: number): Promise<boolean> {
   try {
-    return (await cluster.configs(id, BROKER_LOGGER_RESOURCE, String(id))).has('link')
+    return (await cluster.configs(id, 'logger', String(id))).has('link')
   } catch (error) {
     // Kafka 4.0 cannot describe its loggers unless its logging backend is Log4j 2.
     if (!(error instanceof Error && error.cause === ErrorCode.UNKNOWN_SERVER_ERROR)) throw error
-    return (await cluster.configs(id, BROKER_RESOURCE, String(id), [REST_URL_CONFIG])).has(REST_URL_CONFIG)
+    return (await cluster.configs(id, 'broker', String(id), [REST_URL_CONFIG])).has(REST_URL_CONFIG)
   }
 }
 

@@ -3,7 +3,6 @@
 import { denyWrite, isFenceAcl } from '../../adapters/destination/joined/fence-values.ts'
 import { stateTopicName } from '../../adapters/destination/state-topic.ts'
 import { AclPermission, aclKey } from '../../broker/metadata/acl.ts'
-import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { mapBounded } from '../../core/async/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
 import { LinkConfigs } from '../../link/config/link-configs.ts'
@@ -72,7 +71,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
       if (!topic) throw new Error('it does not exist, or the principal may not describe it')
       const records = [...state.mirrorsOfTopic(topic.topicId)]
       const mirror = records.find(record => record.state !== 'STOPPED') ?? records[0]
-      const configs = await cluster.configs('any', ConfigResourceType.TOPIC, name)
+      const configs = await cluster.configs('any', 'topic', name)
       const link = mirror && state.link(mirror.linkId)
       const linkKeepsRetention = link && new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover')
       const plan = planTopic({
@@ -180,7 +179,7 @@ async function removableAcls(
   const described = await cluster.kafka.describeAcls()
   const [broker] = cluster.brokerIds
   if (!described || broker === undefined) return new Set()
-  const configs = await cluster.configs(broker, ConfigResourceType.BROKER, String(broker))
+  const configs = await cluster.configs(broker, 'broker', String(broker))
   const removesAllow = configs.has('allow.everyone.if.no.acl.found') && !request.keepAllowAcl
   const synced = new Set([...state.links()].flatMap(({ linkId }) => state.ownedAcls(linkId).map(aclKey)))
   const removable = described

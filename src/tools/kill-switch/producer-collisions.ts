@@ -5,14 +5,12 @@
  * replication. It can only keep new producers away from these ids, and name the existing producers that are at risk.
  */
 import { partitionForKey } from '../../broker/coordinator/runtime/key-partition.ts'
-import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { messageOf } from '../../core/errors.ts'
+import { initProducerId, over } from '../../kafka/client/transaction-requests.ts'
+import { describeTransactions, findTransactions } from '../../kafka/client/unfinished-transactions.ts'
 import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { isForwardedProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
-import { InitProducerIdApi } from '../../kafka/protocol/messages/22-init-producer-id.ts'
-import { DescribeTransactionsApi } from '../../kafka/protocol/messages/65-describe-transactions.ts'
-import { ListTransactionsApi } from '../../kafka/protocol/messages/66-list-transactions.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import { checkResult, type HostCluster, type HostTopic } from '../host-cluster/host-cluster.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
@@ -80,10 +78,10 @@ async function transactionalProducers(
 ): Promise<HostProducer[]> {
   const statePartitions = topics.find(({ name }) => name === '__transaction_state')?.partitions
   const byBroker = cluster.brokerIds.map(async broker => {
-    const listed = await cluster.send(broker, ListTransactionsApi, { stateFilters: [], producerIdFilters: [...ids] })
+    const listed = await cluster.send(broker, to => findTransactions(to, { producerIdFilters: [...ids] }))
     checkResult(listed, `list the transactions of broker ${broker}`)
     const transactionalIds = listed.transactionStates.map(({ transactionalId }) => transactionalId)
-    const { transactionStates } = await cluster.send(broker, DescribeTransactionsApi, { transactionalIds })
+    const transactionStates = await cluster.send(broker, to => describeTransactions(to, transactionalIds))
     return transactionStates.map(result => {
       checkResult(result, 'describe a transactional id')
       const { transactionalId: id, producerId, producerEpoch } = result
@@ -103,8 +101,7 @@ async function idempotentProducers(
   const mirroredEpochs = lastMirroredEpochs(state, topics)
   const fenced = new Map<string, boolean>()
   const isMirror = async (topic: string): Promise<boolean | undefined> => {
-    if (!fenced.has(topic))
-      fenced.set(topic, hasFenceLimit(await cluster.configs('any', ConfigResourceType.TOPIC, topic)))
+    if (!fenced.has(topic)) fenced.set(topic, hasFenceLimit(await cluster.configs('any', 'topic', topic)))
     return fenced.get(topic)
   }
   for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
@@ -170,7 +167,7 @@ export async function skipProducerIds(cluster: HostCluster, highest: bigint): Pr
 
 function takeProducerId(cluster: HostCluster, broker: number): Promise<bigint> {
   return cluster.retrying(async () => {
-    const response = await cluster.send(broker, InitProducerIdApi, { transactionalId: null, transactionTimeoutMs: -1 })
+    const response = await cluster.send(broker, to => initProducerId(over(to), null, -1))
     checkResult(response, 'allocate a producer id')
     return response.producerId
   })

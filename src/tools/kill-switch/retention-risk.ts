@@ -1,12 +1,13 @@
 /** Estimates how much data the retention that the kill switch restores will delete, from the Kafka brokers alone. */
 
 import { effectiveTopicConfig } from '../../broker/metadata/config-resolution.ts'
-import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import { bytesAtRisk, type RetentionLimits, retentionLimits } from '../../core/vocabulary/retention-limits.ts'
-import { DescribeLogDirsApi } from '../../kafka/protocol/messages/35-describe-log-dirs.ts'
+import { partitionSizes } from '../../kafka/client/partition-sizes.ts'
+import { perBroker } from '../../kafka/client/shared-requests.ts'
 import type { OffsetSpec } from '../../link/ports/index.ts'
-import { checkResult, type HostCluster } from '../host-cluster/host-cluster.ts'
+import type { HostCluster } from '../host-cluster/host-cluster.ts'
+import { checkCall } from '../host-cluster/host-cluster.ts'
 import type { TopicPlan } from './topic-plan.ts'
 
 /** `configs` are the topic's effective configs with the fence. Rejects if a broker cannot be queried. */
@@ -49,7 +50,7 @@ async function restoredLimits(
 ): Promise<RetentionLimits> {
   const leader = topic.partitions[0]?.leaderId ?? -1
   const inherits = restored.get('retention.ms') === null || restored.get('retention.bytes') === null
-  const ofBroker = inherits ? await cluster.configs(leader, ConfigResourceType.BROKER, String(leader)) : []
+  const ofBroker = inherits ? await cluster.configs(leader, 'broker', String(leader)) : []
   const file = new Map([...ofBroker].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const])))
   return retentionLimits(key => {
     const config = topicConfigs.get(key)
@@ -60,13 +61,10 @@ async function restoredLimits(
 
 /** By partition. */
 async function leaderSizes(cluster: HostCluster, { topic }: TopicPlan): Promise<Map<number, number>> {
-  const sizes = new Map<number, number>()
-  for (const [leader, led] of Map.groupBy(topic.partitions, ({ leaderId }) => leaderId)) {
-    const topics = [{ topic: topic.name, partitions: led.map(({ partitionIndex }) => partitionIndex) }]
-    const response = await cluster.send(leader, DescribeLogDirsApi, { topics })
-    checkResult(response, 'describe log directories')
-    for (const log of response.results.flatMap(directory => directory.topics).flatMap(({ partitions }) => partitions))
-      if (!log.isFutureKey) sizes.set(log.partitionIndex, Number(log.partitionSize))
-  }
-  return sizes
+  const sizeOf = perBroker(cluster.kafka.connections, partitionSizes)
+  const sizes = topic.partitions.map(
+    async ({ leaderId: leader, partitionIndex: partition }) =>
+      [partition, await sizeOf(leader, { topic: topic.name, partition, leader })] as const,
+  )
+  return new Map(await checkCall(Promise.all(sizes), 'describe log directories'))
 }

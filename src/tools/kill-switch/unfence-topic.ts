@@ -8,25 +8,20 @@ import { type ConfigTarget, changeConfigs } from '../../adapters/destination/con
 import { allowAll, denyWrite } from '../../adapters/destination/joined/fence-values.ts'
 import { type AclEntry, AclPermission } from '../../broker/metadata/acl.ts'
 import type { ApiError } from '../../broker/metadata/api-error.ts'
-import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { isRefusal } from '../../broker/metadata/missing-permission.ts'
 import { blocksHandOver } from '../../broker/metadata/placement/reassignment.ts'
 import { messageOf } from '../../core/errors.ts'
 import { checkRemoval, type RemovalEvidence } from '../../core/vocabulary/evidence.ts'
-import { exactFilter } from '../../kafka/client/acl-requests.ts'
+import { deleteAcls } from '../../kafka/client/acl-requests.ts'
+import { alterConfigs } from '../../kafka/client/config-requests.ts'
+import { listReassignments, reassignPartitions } from '../../kafka/client/topic-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { DeleteAclsApi } from '../../kafka/protocol/messages/31-delete-acls.ts'
-import { IncrementalAlterConfigsApi } from '../../kafka/protocol/messages/44-incremental-alter-configs.ts'
-import { AlterPartitionReassignmentsApi } from '../../kafka/protocol/messages/45-alter-partition-reassignments.ts'
-import { ListPartitionReassignmentsApi } from '../../kafka/protocol/messages/46-list-partition-reassignments.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import { checkCall, checkResult, type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
 
 const FENCE_KEY = 'max.message.bytes'
-const CONFIG_SET = 0
-const CONFIG_DELETE = 1
 
 const isDeny = ({ permissionType }: AclEntry): boolean => permissionType === AclPermission.DENY
 
@@ -69,23 +64,20 @@ export function awaitWritable(cluster: HostCluster, { topic: { name }, acls }: T
 
 /** A reassignment that only removes replicas inherits the adding replicas of a pending one, and would wait for them. */
 async function cancelCopies(cluster: HostCluster, { topic: { name }, inSync }: TopicPlan): Promise<void> {
-  const topics = [{ name, partitionIndexes: [...inSync.keys()] }]
-  const pending = await cluster.send('any', ListPartitionReassignmentsApi, { topics })
+  const pending = await cluster.send('any', to => listReassignments(to, name, [...inSync.keys()]))
   checkResult(pending, 'list the pending reassignments')
   const partitions = pending.topics
     .flatMap(topic => topic.partitions)
     .filter(({ partitionIndex, addingReplicas }) => blocksHandOver(addingReplicas, inSync[partitionIndex] ?? []))
     .map(({ partitionIndex }) => ({ partitionIndex, replicas: null }))
   if (partitions.length === 0) return
-  const response = await cluster.send('any', AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
-  for (const result of [response, ...response.responses.flatMap(topic => topic.partitions)])
+  for (const result of await cluster.send('any', to => reassignPartitions(to, name, partitions)))
     if (result.errorCode !== ErrorCode.NO_REASSIGNMENT_IN_PROGRESS) checkResult(result, 'cancel a pending reassignment')
 }
 
 async function reassign(cluster: HostCluster, name: string, assignment: TopicPlan['replicas']): Promise<void> {
   const partitions = assignment.map((replicas, partitionIndex) => ({ partitionIndex, replicas: [...replicas] }))
-  const response = await cluster.send('any', AlterPartitionReassignmentsApi, { topics: [{ name, partitions }] })
-  for (const result of [response, ...response.responses.flatMap(topic => topic.partitions)]) {
+  for (const result of await cluster.send('any', to => reassignPartitions(to, name, partitions))) {
     // Since 4.3.2, Kafka rejects every assignment that names a cordoned broker, even one that already has the replica.
     const isCordoned = /cordon/i.test(result.errorMessage ?? '')
     checkResult(result, `reassign the partitions${isCordoned ? " until you clear the broker's cordoned.log.dirs" : ''}`)
@@ -145,8 +137,7 @@ async function clampGroupOffsets(
 
 async function deleteAcl(cluster: HostCluster, acl: AclEntry, evidence: RemovalEvidence<AclEntry>): Promise<void> {
   checkRemoval('ACL', [acl], evidence)
-  const { filterResults } = await cluster.send('any', DeleteAclsApi, { filters: [exactFilter(acl)] })
-  for (const result of filterResults.flatMap(ofFilter => [ofFilter, ...ofFilter.matchingAcls]))
+  for (const result of await cluster.send('any', to => deleteAcls(to, [acl])))
     checkResult(result, 'delete an ACL of the write fence')
 }
 
@@ -154,13 +145,7 @@ async function deleteAcl(cluster: HostCluster, acl: AclEntry, evidence: RemovalE
 async function restoreConfigs(cluster: HostCluster, plan: TopicPlan): Promise<string[]> {
   const { name } = plan.topic
   const send = async (changes: ConfigChanges, validateOnly: boolean): Promise<ApiError> => {
-    const configs = [...changes].map(([key, value]) => ({
-      name: key,
-      value,
-      configOperation: value === null ? CONFIG_DELETE : CONFIG_SET,
-    }))
-    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: name, configs }]
-    const [result] = (await cluster.send('any', IncrementalAlterConfigsApi, { resources, validateOnly })).responses
+    const [result] = await cluster.send('any', to => alterConfigs(to, 'topic', [{ name, changes }], { validateOnly }))
     if (!result) throw transientError('the controller returned no result')
     if (!isConfigRefusal(result.errorCode) || isRefusal(result.errorCode))
       checkResult(result, 'restore the topic configs')

@@ -7,10 +7,10 @@ import { mapBounded } from '../../core/async/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { leavingText, membersText } from '../../core/vocabulary/group-members.ts'
+import { requestMetadata } from '../../kafka/client/metadata-request.ts'
 import { scanReads } from '../../kafka/protocol/batches/batch-scan.ts'
 import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import { recordsOf } from '../../kafka/protocol/batches/records-of.ts'
-import { MetadataApi } from '../../kafka/protocol/messages/03-metadata.ts'
 import { parsedJson } from '../../link/config/filter-json.ts'
 import { isNeverMirrored } from '../../link/config/topic-rules.ts'
 import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
@@ -178,7 +178,7 @@ async function copiedPartitions(
 }
 
 const clusterIdOf = async (cluster: HostCluster): Promise<string | null> =>
-  (await cluster.send('any', MetadataApi, { topics: [], allowAutoTopicCreation: false })).clusterId
+  (await cluster.send('any', to => requestMetadata(to, []))).clusterId
 
 async function openLog(
   { kafka }: HostCluster,

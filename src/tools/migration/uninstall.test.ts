@@ -90,8 +90,8 @@ test('nothing is removed if a node has started while the operator read the promp
 
 test('a broker that cannot describe its loggers is recognized by its configs', async () => {
   const cluster = clusterWith([1001, 1, 2])
-  const configs = async (id: number, resourceType: number) => {
-    if (resourceType === 8) checkResult({ errorCode: -1 }, 'describe configs')
+  const configs = async (id: number, owner: string) => {
+    if (owner === 'logger') checkResult({ errorCode: -1 }, 'describe configs')
     return new Map([[id === 1001 ? 'rest.advertised.listeners' : 'listeners', null]])
   }
   Object.assign(cluster, { configs })

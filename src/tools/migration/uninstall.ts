@@ -10,13 +10,13 @@ import { listed } from '../../core/listed.ts'
 import { randomUuid, ZERO_UUID } from '../../core/uuid.ts'
 import { checkRemoval, coveredBy } from '../../core/vocabulary/evidence.ts'
 import { membersText } from '../../core/vocabulary/group-members.ts'
-import { type Acl, exactFilter } from '../../kafka/client/acl-requests.ts'
+import { deleteAcls } from '../../kafka/client/acl-requests.ts'
+import { unregisterBroker } from '../../kafka/client/cluster-requests.ts'
+import { deleteGroup } from '../../kafka/client/group-changes.ts'
+import { requestMetadata } from '../../kafka/client/metadata-request.ts'
 import { deleteTopics } from '../../kafka/client/topic-requests.ts'
+import type { Acl } from '../../kafka/protocol/admin-entries.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { MetadataApi } from '../../kafka/protocol/messages/03-metadata.ts'
-import { DeleteAclsApi } from '../../kafka/protocol/messages/31-delete-acls.ts'
-import { DeleteGroupsApi } from '../../kafka/protocol/messages/42-delete-groups.ts'
-import { UnregisterBrokerApi } from '../../kafka/protocol/messages/64-unregister-broker.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import { recordKinds } from '../../link/state/records/state-key.ts'
 import { checkCall, checkResult, type HostCluster, type HostTopic } from '../host-cluster/host-cluster.ts'
@@ -77,8 +77,8 @@ export async function findTraces(cluster: HostCluster, nodeIds: readonly number[
 
 /** Kafka leaves the topics that a principal may not describe out of a list, but refuses a request that names one. */
 async function requireAllTopicsVisible(cluster: HostCluster): Promise<void> {
-  const topics = [stateTopicName, clientStateTopicName, `any-${randomUuid()}`].map(name => ({ name }))
-  const response = await cluster.send('any', MetadataApi, { topics, allowAutoTopicCreation: false })
+  const topics = [stateTopicName, clientStateTopicName, `any-${randomUuid()}`]
+  const response = await cluster.send('any', to => requestMetadata(to, topics))
   if (response.topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED))
     throw new Error("cannot list all topics. Use a super user in --command-config, or grant Describe on the topic '*'.")
 }
@@ -151,17 +151,14 @@ export async function removeTraces(cluster: HostCluster, confirmed: Traces): Pro
     })
   for (const brokerId of nodes)
     await step(`unregister node ${brokerId}`, ErrorCode.BROKER_ID_NOT_REGISTERED, async () => [
-      await cluster.send('any', UnregisterBrokerApi, { brokerId }),
+      await cluster.send('any', to => unregisterBroker(to, brokerId)),
     ])
   for (const id of groups)
-    await step(`delete group ${id}`, ErrorCode.GROUP_ID_NOT_FOUND, async () => {
-      return (await cluster.send(await cluster.coordinatorOf(id), DeleteGroupsApi, { groupsNames: [id] })).results
-    })
+    await step(`delete group ${id}`, ErrorCode.GROUP_ID_NOT_FOUND, async () => [
+      await cluster.send(await cluster.coordinatorOf(id), to => deleteGroup(to, id)),
+    ])
   if (acls.length > 0)
-    await step("delete the nodes' ACLs", ErrorCode.NONE, async () => {
-      const { filterResults } = await cluster.send('any', DeleteAclsApi, { filters: acls.map(exactFilter) })
-      return filterResults.flatMap(ofFilter => [ofFilter, ...ofFilter.matchingAcls])
-    })
+    await step("delete the nodes' ACLs", ErrorCode.NONE, () => cluster.send('any', to => deleteAcls(to, acls)))
   for (const names of [topics.filter(name => !isState(name)), topics.filter(isState)])
     if (names.length > 0)
       await step(`delete ${listed(names)}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, () =>

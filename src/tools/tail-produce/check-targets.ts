@@ -14,8 +14,6 @@ import type { ExportFile } from './export-file.ts'
 import type { Place } from './fenced-producer.ts'
 import { JOURNAL } from './journal.ts'
 
-const TOPIC_RESOURCE = 2
-
 export interface TargetOptions {
   /** Undefined selects the topic of each export. */
   readonly topic: string | undefined
@@ -46,7 +44,7 @@ export async function checkTargets(
   const warnings: string[] = []
   for (const [name, same] of Map.groupBy(files, ({ origin }) => options.topic ?? origin.topic)) {
     const topic = await writableTopic(cluster, name, states)
-    const configs = await cluster.configs('any', TOPIC_RESOURCE, name)
+    const configs = await cluster.configs('any', 'topic', name)
     warnings.push(...configWarnings(name, configs, same, options))
     const batchBytesMax = Number(configs.get('max.message.bytes') ?? Infinity)
     for (const file of same) {
@@ -69,7 +67,7 @@ async function readOwnTopics(cluster: HostCluster): Promise<{ states: DesiredSta
     const unreadable = own.find(({ mayRead }) => mayRead === false)
     if (unreadable) throw new SourceError('authorization', `the principal may not read ${unreadable.name}`)
     const hasJournal = own.some(({ name }) => name === JOURNAL.topic)
-    const policy = hasJournal && (await cluster.configs('any', TOPIC_RESOURCE, JOURNAL.topic)).get('cleanup.policy')
+    const policy = hasJournal && (await cluster.configs('any', 'topic', JOURNAL.topic)).get('cleanup.policy')
     if (hasJournal && policy !== 'compact')
       throw new Error(
         `retention would delete the record of earlier runs. Set cleanup.policy=compact on ${JOURNAL.topic}`,

@@ -7,13 +7,13 @@
  */
 
 import { randomUuid } from '../../core/uuid.ts'
+import { createTopics } from '../../kafka/client/topic-requests.ts'
 import type { Producer } from '../../kafka/client/transaction-requests.ts'
 import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { type DecodedRecord, recordsOf } from '../../kafka/protocol/batches/records-of.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { CreateTopicsApi } from '../../kafka/protocol/messages/19-create-topics.ts'
 import { checkResult, type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
 import type { OutgoingRecord } from './export-file.ts'
 import { type FencedProducer, nameOf, type Place } from './fenced-producer.ts'
@@ -50,9 +50,13 @@ export interface Entry extends SentBatch {
 }
 
 export async function createJournal(cluster: HostCluster): Promise<void> {
-  const configs = [{ name: 'cleanup.policy', value: 'compact' }]
-  const topics = [{ name: JOURNAL.topic, numPartitions: 1, replicationFactor: -1, assignments: [], configs }]
-  for (const result of (await cluster.send('any', CreateTopicsApi, { topics })).topics)
+  const topic = {
+    name: JOURNAL.topic,
+    partitions: 1,
+    replicationFactor: -1,
+    configs: [['cleanup.policy', 'compact']],
+  } as const
+  for (const result of await cluster.send('any', to => createTopics(to, [topic], { validateOnly: false })))
     if (result.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
       checkResult(result, `create the topic ${JOURNAL.topic}, which needs one partition and cleanup.policy=compact`)
 }

@@ -156,11 +156,17 @@ async function reportsPurge(site: Site, topic: string): Promise<void> {
 async function reportsPartitions(site: Site, topic: string): Promise<void> {
   await site.mirror(topic)
   const topics = [{ name: topic, count: 2, assignments: null }]
-  const { results } = await site.broker.send(BROKER, CreatePartitionsApi, {
-    topics,
-    timeoutMs: 30_000,
-    validateOnly: false,
-  })
+  const { results } = await site.broker.send(
+    BROKER,
+    async to =>
+      (
+        await to.send(CreatePartitionsApi, {
+          topics,
+          timeoutMs: 30_000,
+          validateOnly: false,
+        })
+      ).response,
+  )
   equal(results[0]?.errorCode, 0)
   await eventually(
     async () => match(await site.failedFindings(topic), /the mirror has 2 partitions, but the source topic has 1/),
@@ -182,15 +188,24 @@ async function revertsConfigs(site: Site, topic: string): Promise<void> {
   const set = async (name: string, value: string) => {
     const resources = [{ ...resource, configs: [{ name, value, configOperation: 0 }] }]
     equal(
-      (await site.broker.send(BROKER, IncrementalAlterConfigsApi, { resources, validateOnly: false })).responses[0]
-        ?.errorCode,
+      (
+        await site.broker.send(
+          BROKER,
+          async to => (await to.send(IncrementalAlterConfigsApi, { resources, validateOnly: false })).response,
+        )
+      ).responses[0]?.errorCode,
       0,
     )
   }
   // The older request replaces all overrides, including those of the write fence.
   const resources = [{ ...resource, configs: [{ name: 'message.timestamp.type', value: 'LogAppendTime' }] }]
   equal(
-    (await site.broker.send(BROKER, AlterConfigsApi, { resources, validateOnly: false })).responses[0]?.errorCode,
+    (
+      await site.broker.send(
+        BROKER,
+        async to => (await to.send(AlterConfigsApi, { resources, validateOnly: false })).response,
+      )
+    ).responses[0]?.errorCode,
     0,
   )
   await set('retention.ms', '999999999')

@@ -77,10 +77,13 @@ async function connect(bootstrap: string): Promise<Clients> {
 
 /** Uses raw requests, because KafkaJS joins the group in order to commit, which takes seconds. */
 async function commitOffset(source: HostCluster, committedOffset: bigint): Promise<void> {
-  await source.send('any', FindCoordinatorApi, { coordinatorKeys: [GROUP] })
+  await source.send('any', async to => (await to.send(FindCoordinatorApi, { coordinatorKeys: [GROUP] })).response)
   const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }]
   const topics = (await source.topics(['active'])).map(({ name, topicId }) => ({ name, topicId, partitions }))
-  const response = await source.send('any', OffsetCommitApi, { groupId: GROUP, memberId: '', topics })
+  const response = await source.send(
+    'any',
+    async to => (await to.send(OffsetCommitApi, { groupId: GROUP, memberId: '', topics })).response,
+  )
   strictEqual(response.topics[0]?.partitions[0]?.errorCode, 0)
 }
 

@@ -3,9 +3,10 @@
 import type { ApiError } from '../../../broker/metadata/api-error.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Random } from '../../../core/async/random.ts'
-import { alterGroupConfigs, describeGroupConfigs } from '../../../kafka/client/group-config-requests.ts'
+import type { ConfigAlteration } from '../../../kafka/client/config-requests.ts'
+import { alterConfigs } from '../../../kafka/client/config-requests.ts'
+import { describeGroupConfigs } from '../../../kafka/client/group-config-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
-import type { ConfigAlteration } from '../../../kafka/client/topic-requests.ts'
 import { type DestinationAdapter, type DestinationGroups, NotLinkCoordinator } from '../../../link/ports/index.ts'
 import { batched } from '../controller-batches.ts'
 import { configRefusal } from '../group-commit.ts'
@@ -35,18 +36,18 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
   const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
   const requests = new GroupRequests({ ...options, track: commits.track, cluster, brokers })
   const retentionMs = brokersOffsetRetention({ cluster, brokers, clock: options.clock })
-  const alterConfigs = batched<ConfigAlteration, ApiError & { readonly name: string }>(
+  const alterGroup = batched<ConfigAlteration, ApiError & { readonly name: string }>(
     alterations =>
       client.pool.sendToAny(async connection => {
         if (!options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
-        const results = await commits.track(() => alterGroupConfigs(connection, alterations))
+        const results = await commits.track(() => alterConfigs(connection, 'group', alterations))
         return results.map(result => ({ ...result, name: result.resourceName }))
       }),
     { keyOf: ({ name }) => name, sizeOf: ({ changes }) => [...changes].length },
   )
   return {
     groupConfigs: groupIds => client.pool.sendToAny(connection => describeGroupConfigs(connection, groupIds)),
-    alterGroupConfigs: async (name, changes) => configRefusal(name, await alterConfigs({ name, changes })),
+    alterGroupConfigs: async (name, changes) => configRefusal(name, await alterGroup({ name, changes })),
     groups: {
       groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
       offsets: groupId => requests.read(groupId),

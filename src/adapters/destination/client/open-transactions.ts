@@ -10,7 +10,11 @@ import { probeName } from '../../../broker/metadata/probe-names.ts'
 import { Batcher } from '../../../core/async/batcher.ts'
 import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
-import { type UnfinishedTransaction, unfinishedTransactions } from '../../../kafka/client/unfinished-transactions.ts'
+import {
+  describeTransactions,
+  type UnfinishedTransaction,
+  unfinishedTransactions,
+} from '../../../kafka/client/unfinished-transactions.ts'
 import { DescribeTransactionsApi } from '../../../kafka/protocol/messages/65-describe-transactions.ts'
 import { sendToAny } from './cache/admin-requests.ts'
 import type { ClusterCache } from './cache/cluster-cache.ts'
@@ -69,12 +73,8 @@ export class OpenTransactions {
     return await sendToAny(this.#client, async (to, signal) => {
       if (to.versionFor(DescribeTransactionsApi.key) === undefined)
         return 'the cluster does not serve DescribeTransactions, so the nodes cannot see its open transactions'
-      const { response } = await to.send(
-        DescribeTransactionsApi,
-        { transactionalIds: [...patterns.keys()] },
-        { signal },
-      )
-      const hidden = response.transactionStates.find(({ errorCode }) => isRefusal(errorCode))
+      const described = await describeTransactions(to, [...patterns.keys()], signal)
+      const hidden = described.find(({ errorCode }) => isRefusal(errorCode))
       if (!hidden) return undefined
       return (
         `the nodes need DESCRIBE on ${patterns.get(hidden.transactionalId)}, because the marker of an open ` +

@@ -4,6 +4,7 @@ import { sleep } from '../../../core/async/clock.ts'
 import type { GroupMembership } from '../../../core/vocabulary/group-members.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { ConnectionLanes, type ConnectionOpener } from '../../../kafka/client/connection-lanes.ts'
+import { alterShareOffsets, commitOffsets, deleteOffsets } from '../../../kafka/client/group-changes.ts'
 import { groupMembers } from '../../../kafka/client/group-members.ts'
 import {
   describeShareGroupOffsets,
@@ -13,9 +14,6 @@ import {
 } from '../../../kafka/client/group-requests.ts'
 import { type BrokerCall, type Connection, type Connections, perBroker } from '../../../kafka/client/shared-requests.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { OffsetCommitApi } from '../../../kafka/protocol/messages/08-offset-commit.ts'
-import { OffsetDeleteApi } from '../../../kafka/protocol/messages/47-offset-delete.ts'
-import { AlterShareGroupOffsetsApi } from '../../../kafka/protocol/messages/91-alter-share-group-offsets.ts'
 import {
   type DestinationGroup,
   type GroupCommit,
@@ -33,8 +31,6 @@ interface GroupRequestsOptions extends GroupCoordinatorsOptions {
   readonly track?: <T>(send: () => Promise<T>) => Promise<T>
 }
 
-/** These versions identify topics by name. */
-const OFFSET_COMMIT = { min: 2, max: 9 }
 /** The longest that a commit is in flight. A new link coordinator waits this long for those of its predecessor. */
 const COMMIT_MS = 10_000
 
@@ -90,7 +86,7 @@ export class GroupRequests {
 
   /** Creates the group if it does not exist. */
   async setShareStarts(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
-    const result = await this.#write(groupId, connection => alterShareOffsets(connection, groupId, offsets))
+    const result = await this.#write(groupId, connection => setStartsAt(connection, groupId, offsets))
     return typeof result === 'number' ? { kind: 'failed', message: refusalText(result, { groupId }) } : result
   }
 
@@ -131,32 +127,14 @@ const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: G
   ...(members.length > 0 && { members }),
 })
 
-/** Resolves to the error codes. */
-async function deleteAt(connection: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> {
-  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, some]) => ({
-    name,
-    partitions: some.map(({ partition }) => ({ partitionIndex: partition })),
-  }))
-  const { response } = await connection.send(OffsetDeleteApi, { groupId, topics }, { timeoutMs: COMMIT_MS })
-  return [response, ...response.topics.flatMap(({ partitions }) => partitions)].map(({ errorCode }) => errorCode)
-}
+const deleteAt = (to: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> =>
+  deleteOffsets(to, groupId, offsets, COMMIT_MS)
 
-async function alterShareOffsets(
-  connection: Connection,
-  groupId: string,
-  offsets: readonly GroupOffset[],
-): Promise<GroupCommit> {
-  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topicName, starts]) => ({
-    topicName,
-    partitions: starts.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: BigInt(offset) })),
-  }))
-  const { response } = await connection.send(AlterShareGroupOffsetsApi, { groupId, topics }, { timeoutMs: COMMIT_MS })
-  const results = response.responses.flatMap(({ topicName: topic, partitions }) =>
-    partitions.map(({ errorCode }) => ({ errorCode, topic })),
-  )
-  const failed = [{ ...response, topic: undefined }, ...results].find(({ errorCode }) => errorCode !== ErrorCode.NONE)
-  if (!failed) return { kind: 'committed' }
-  const { errorCode, topic } = failed
+async function setStartsAt(to: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
+  const codes = await alterShareOffsets(to, groupId, offsets, COMMIT_MS)
+  const errorCode = codes.find(code => code !== ErrorCode.NONE)
+  if (errorCode === undefined) return { kind: 'committed' }
+  const topic = offsets[codes.indexOf(errorCode) - 1]?.topic
   if (isCoordinatorError(errorCode)) throw new BrokerError('AlterShareGroupOffsets', errorCode)
   if (errorCode === ErrorCode.NON_EMPTY_GROUP) return { kind: 'in-use' }
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
@@ -166,25 +144,8 @@ async function alterShareOffsets(
 
 /** An error code per offset. */
 async function commitTo(connection: Connection, groupId: string, offsets: readonly GroupOffset[]): Promise<number[]> {
-  const topics = Map.groupBy(offsets, ({ topic }) => topic)
-  const version = connection.versionFor(OffsetCommitApi.key, OFFSET_COMMIT)
-  const request = {
-    groupId,
-    memberId: '',
-    topics: [...topics].map(([name, partitions]) => ({
-      name,
-      // The source's leader epochs are not valid in this cluster.
-      partitions: partitions.map(({ partition: partitionIndex, offset, metadata: committedMetadata }) => {
-        return { partitionIndex, committedOffset: BigInt(offset), committedLeaderEpoch: -1, committedMetadata }
-      }),
-    })),
-  }
-  const { response } = await connection.send(OffsetCommitApi, request, { version, timeoutMs: COMMIT_MS })
-  const codes = new Map(
-    response.topics.flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, errorCode }) => [`${name}/${partitionIndex}`, errorCode]),
-    ),
-  )
-  for (const code of codes.values()) if (isCoordinatorError(code)) throw new BrokerError('OffsetCommit', code)
-  return offsets.map(({ topic, partition }) => codes.get(`${topic}/${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
+  const byName = offsets.map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata }))
+  const codes = await commitOffsets(connection, groupId, byName, COMMIT_MS)
+  for (const code of codes) if (isCoordinatorError(code)) throw new BrokerError('OffsetCommit', code)
+  return codes
 }

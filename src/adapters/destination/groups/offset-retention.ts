@@ -1,7 +1,7 @@
 /** Finds the shortest `offsets.retention.minutes` of the Kafka brokers, which decides how often offsets are renewed. */
 
 import type { Clock } from '../../../core/async/clock.ts'
-import { describeBrokerConfig } from '../../../kafka/client/cluster-requests.ts'
+import { describeBrokerConfig } from '../../../kafka/client/config-requests.ts'
 import type { Connections } from '../../../kafka/client/shared-requests.ts'
 import type { ClusterView } from '../cluster-view.ts'
 

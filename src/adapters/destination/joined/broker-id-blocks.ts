@@ -10,8 +10,8 @@ import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Connections } from '../../../kafka/client/shared-requests.ts'
+import { initProducerId, over } from '../../../kafka/client/transaction-requests.ts'
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
-import { InitProducerIdApi } from '../../../kafka/protocol/messages/22-init-producer-id.ts'
 
 export interface BrokerIdBlocksOptions {
   readonly image: () => MetadataImage
@@ -31,8 +31,6 @@ interface Issuer {
   skippedUntilMs: number
 }
 
-/** Later versions belong to two-phase commit. */
-const VERSIONS = { min: 0, max: 4 }
 const IN_FLIGHT_MAX = 50n
 /** A broker holds at most two blocks of 1,000 ids, which take 40 rounds. The rest is for its waits for a block. */
 const ROUNDS_MAX = 100
@@ -95,9 +93,7 @@ export class BrokerIdBlocks {
   /** Undefined while the broker waits for its next block. */
   async #take(brokerId: number): Promise<bigint | undefined> {
     const connection = await this.#options.brokers.to(brokerId)
-    const version = connection.versionFor(InitProducerIdApi.key, VERSIONS)
-    const request = { transactionalId: null, transactionTimeoutMs: -1 }
-    const { errorCode, producerId } = (await connection.send(InitProducerIdApi, request, { version })).response
+    const { errorCode, producerId } = await initProducerId(over(connection), null, -1)
     if (errorCode === ErrorCode.NONE) return producerId
     if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return undefined
     throw new Error(`InitProducerId failed: ${errorName(errorCode)}`)

@@ -9,11 +9,10 @@ import { isRefusal, missingPermission } from '../../../broker/metadata/missing-p
 import { probeName } from '../../../broker/metadata/probe-names.ts'
 import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
-import { listTransactions } from '../../../kafka/client/cluster-requests.ts'
 import { type Connections, perBroker } from '../../../kafka/client/shared-requests.ts'
+import { initProducerId, over } from '../../../kafka/client/transaction-requests.ts'
+import { describeTransactions, listTransactions } from '../../../kafka/client/unfinished-transactions.ts'
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
-import { InitProducerIdApi } from '../../../kafka/protocol/messages/22-init-producer-id.ts'
-import { DescribeTransactionsApi } from '../../../kafka/protocol/messages/65-describe-transactions.ts'
 import type { AbortedTransactions } from '../../../link/ports/index.ts'
 
 export interface TransactionAbortsOptions {
@@ -111,9 +110,7 @@ export class TransactionAborts {
   }
 
   async #described(coordinator: number, transactionalId: string) {
-    const connection = await this.#options.brokers.to(coordinator)
-    const { response } = await connection.send(DescribeTransactionsApi, { transactionalIds: [transactionalId] })
-    return response.transactionStates
+    return await describeTransactions(await this.#options.brokers.to(coordinator), [transactionalId])
   }
 
   /** The transaction's start time. Undefined if the producer has moved on to a transaction without this topic. */
@@ -135,10 +132,7 @@ export class TransactionAborts {
   /** CONCURRENT_TRANSACTIONS is a success: the coordinator has started the abort and responds before it completes. */
   async #fence({ coordinator, transactionalId }: Transaction): Promise<void> {
     const connection = await this.#options.brokers.to(coordinator)
-    const version = connection.versionFor(InitProducerIdApi.key, { min: 3, max: 5 })
-    const requested = { transactionalId, transactionTimeoutMs: timeoutMs }
-    const { response } = await connection.send(InitProducerIdApi, requested, { version })
-    const { errorCode } = response
+    const { errorCode } = await initProducerId(over(connection), transactionalId, timeoutMs)
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) return
     const why = isRefusal(errorCode)
       ? missingPermission({ operation: 'WRITE', resource: 'TRANSACTIONAL_ID', name: transactionalId })

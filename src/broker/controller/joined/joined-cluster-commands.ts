@@ -3,6 +3,7 @@
  * quorum. Part of the joined Controller.
  */
 import { offsetFromWire } from '../../../core/offset.ts'
+import { firstFailure } from '../../../kafka/protocol/admin-entries.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { ElectLeadersApi } from '../../../kafka/protocol/messages/43-elect-leaders.ts'
 import { AlterPartitionReassignmentsApi } from '../../../kafka/protocol/messages/45-alter-partition-reassignments.ts'
@@ -49,12 +50,12 @@ export class JoinedClusterCommands implements ClusterCommands {
       maxVersionLevel: level,
       upgradeType: UPGRADE[upgradeType],
     }))
-    const { errorCode, errorMessage } = await this.#forwarding.changeUnless(validateOnly, UpdateFeaturesApi, {
+    const response = await this.#forwarding.changeUnless(validateOnly, UpdateFeaturesApi, {
       request: { timeoutMs: COMMAND_MS, featureUpdates, validateOnly },
       codes: ({ errorCode }) => [errorCode],
       repeatable: true,
     })
-    return explained({ errorCode, errorMessage }, ALTER)
+    return explained(firstFailure(response, response.results), ALTER)
   }
 
   async electLeaders(

@@ -7,6 +7,7 @@ import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CallableApi } from '../../../kafka/network/broker-connection.ts'
 import { isThrottled, mutesConnection, outlastThrottle, withThrottle } from '../../../kafka/network/mutation-quota.ts'
+import { topicEntry } from '../../../kafka/protocol/admin-entries.ts'
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
 import { CreateTopicsApi } from '../../../kafka/protocol/messages/19-create-topics.ts'
 import { DeleteTopicsApi } from '../../../kafka/protocol/messages/20-delete-topics.ts'
@@ -96,18 +97,8 @@ export class JoinedController implements Controller {
   }
 
   async createTopics(topics: readonly NewTopic[], options: CreationOptions): Promise<CreatedTopic[]> {
-    const requested = topics.map(({ name, partitions: numPartitions, replicationFactor, assignments, configs }) => ({
-      name,
-      numPartitions,
-      replicationFactor,
-      assignments: [...assignments].map(([partitionIndex, brokerIds]) => ({
-        partitionIndex,
-        brokerIds: [...brokerIds],
-      })),
-      configs: [...configs].map(([name, value]) => ({ name, value })),
-    }))
     const brokerIds = topics.flatMap(({ assignments }) => [...assignments.values()].flat())
-    const results = await this.#mutate(CreateTopicsApi, requested, {
+    const results = await this.#mutate(CreateTopicsApi, topics.map(topicEntry), {
       ...options,
       brokerIds,
       resultsOf: ({ topics }) => topics,

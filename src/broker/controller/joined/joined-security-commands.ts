@@ -1,5 +1,6 @@
 /** ACLs and SCRAM credentials as requests to the active controller. Part of the joined Controller. */
 import { ZERO_UUID } from '../../../core/uuid.ts'
+import { creationEntry, filterEntry, firstFailure } from '../../../kafka/protocol/admin-entries.ts'
 import { CreateAclsApi } from '../../../kafka/protocol/messages/30-create-acls.ts'
 import { DeleteAclsApi, type DeleteAclsResponse } from '../../../kafka/protocol/messages/31-delete-acls.ts'
 import { AlterUserScramCredentialsApi } from '../../../kafka/protocol/messages/51-alter-user-scram-credentials.ts'
@@ -18,13 +19,9 @@ type Matched = DeleteAclsResponse['filterResults'][number]['matchingAcls'][numbe
 
 export const joinedAclCommands = (forwarding: Forwarding): AclCommands => ({
   async createAcls(entries: readonly AclEntry[]): Promise<ApiError[]> {
-    const creations = entries.map(({ patternType: resourcePatternType, ...entry }) => ({
-      ...entry,
-      resourcePatternType,
-    }))
     const { results } = await forwarding.change(
       CreateAclsApi,
-      { creations },
+      { creations: entries.map(creationEntry) },
       { codes: ({ results }) => results.map(({ errorCode }) => errorCode), repeatable: true },
     )
     return results.map(result => explained(result, ALTER))
@@ -35,21 +32,12 @@ export const joinedAclCommands = (forwarding: Forwarding): AclCommands => ({
     const known = new Map([...forwarding.image.acls.values()].map(acl => [aclKey(acl), acl]))
     const { filterResults } = await forwarding.change(
       DeleteAclsApi,
-      {
-        filters: filters.map(({ resourceType, resourceName, patternType, principal, host, ...rest }) => ({
-          ...rest,
-          resourceTypeFilter: resourceType,
-          resourceNameFilter: resourceName,
-          patternTypeFilter: patternType,
-          principalFilter: principal,
-          hostFilter: host,
-        })),
-      },
+      { filters: filters.map(filterEntry) },
       // A second time finds nothing, and would say so.
       { codes: ({ filterResults }) => filterResults.map(({ errorCode }) => errorCode), repeatable: false },
     )
-    return filterResults.map(({ errorCode, errorMessage, matchingAcls }) => ({
-      ...explained({ errorCode, errorMessage }, ALTER),
+    return filterResults.map(({ matchingAcls, ...result }) => ({
+      ...explained(firstFailure(result, matchingAcls), ALTER),
       acls: matchingAcls.flatMap(matched =>
         matched.errorCode === 0 ? (known.get(aclKey(matched)) ?? withoutId(matched)) : [],
       ),

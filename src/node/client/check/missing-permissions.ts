@@ -6,12 +6,11 @@ import { deniedOperations } from '../../../adapters/destination/client/cache/top
 import type { AclOperationName } from '../../../broker/metadata/authorizer.ts'
 import { isRefusal, missingPermission, type NeededPermission } from '../../../broker/metadata/missing-permission.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import { createTopics } from '../../../kafka/client/topic-requests.ts'
 import { endTransaction, over } from '../../../kafka/client/transaction-requests.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { MetadataApi } from '../../../kafka/protocol/messages/03-metadata.ts'
 import { HeartbeatApi } from '../../../kafka/protocol/messages/12-heartbeat.ts'
-import { send } from '../send-request.ts'
 
 /** The topic need not exist. */
 export async function missingOnTopic(
@@ -19,8 +18,10 @@ export async function missingOnTopic(
   name: string,
   operations: readonly AclOperationName[],
 ): Promise<NeededPermission[]> {
-  const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
-  const [topic] = (await send(client, MetadataApi, request)).topics
+  const metadata = await sendToAny(client, (to, signal) =>
+    requestMetadata(to, [name], { signal, withPermissions: true }),
+  )
+  const [topic] = metadata.topics
   const lacking = deniedOperations(topic, operations)
   const needsNoCreate =
     lacking.includes('CREATE') && (topic?.errorCode === ErrorCode.NONE || (await mayCreate(client, name)))
@@ -39,7 +40,7 @@ async function mayCreate(client: KafkaClient, name: string): Promise<boolean> {
 /** A broker authorizes the heartbeat before it finds that the member is unknown. */
 export async function missingOnGroup(client: KafkaClient, name: string): Promise<NeededPermission[]> {
   const request = { groupId: name, generationId: -1, memberId: 'lockstep-check' }
-  const { errorCode } = await send(client, HeartbeatApi, request)
+  const { errorCode } = (await sendToAny(client, (to, signal) => to.send(HeartbeatApi, request, { signal }))).response
   return isRefusal(errorCode) ? [{ operation: 'READ', resource: 'GROUP', name }] : []
 }
 

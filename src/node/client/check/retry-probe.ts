@@ -4,14 +4,14 @@
  */
 
 import { WriteRefused } from '../../../adapters/destination/client/append/write-failures.ts'
+import { sendToAny } from '../../../adapters/destination/client/cache/admin-requests.ts'
 import { BrokerError, checked } from '../../../kafka/client/broker-error.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
-import { initProducerId, type Producer } from '../../../kafka/client/transaction-requests.ts'
+import { initProducerId, over, type Producer } from '../../../kafka/client/transaction-requests.ts'
 import { clockRefusal } from '../../../kafka/client/wrong-clock.ts'
 import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
 import { ProduceApi, type ProduceResponse } from '../../../kafka/protocol/messages/00-produce.ts'
-import { send } from '../send-request.ts'
 import { retrying } from './retrying.ts'
 
 type Appended = ProduceResponse['responses'][number]['partitionResponses'][number]
@@ -29,11 +29,7 @@ export async function probeRetries(client: KafkaClient, topic: string): Promise<
   const leader = found?.kind === 'present' ? (found.topic.partitions[0]?.leader ?? -1) : -1
   if (leader < 0) throw new BrokerError('Metadata', ErrorCode.LEADER_NOT_AVAILABLE)
   const { producerId, producerEpoch }: Producer = await retrying(clock, async () => {
-    const response = await initProducerId(
-      (api, request, versions) => send(client, api, request, { versions }),
-      null,
-      TIMEOUT_MS,
-    )
+    const response = await sendToAny(client, (to, signal) => initProducerId(over(to, signal), null, TIMEOUT_MS))
     return checked('InitProducerId', response)
   })
   const timestamp = BigInt(clock.nowMs())
@@ -46,7 +42,9 @@ export async function probeRetries(client: KafkaClient, topic: string): Promise<
     })
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData }
-    const response = await send(client, ProduceApi, request, { brokerId: leader, versions: { min: 3, max: 9 } })
+    const response = await client.timeout.run(async signal =>
+      over(await client.pool.sharedTo(leader, signal), signal)(ProduceApi, request, { min: 3, max: 9 }),
+    )
     const result = response.responses[0]?.partitionResponses[0]
     const wrongClock = clockRefusal(result, timestamp)
     if (wrongClock !== undefined) throw new WriteRefused(wrongClock)

@@ -1,37 +1,25 @@
 /** The ACLs of the destination for REST, through Kafka's admin requests. */
+
+import { sendToAny, sendToController } from '../../../adapters/destination/client/cache/admin-requests.ts'
+import { createAcls, deleteAcls, findAcls } from '../../../kafka/client/acl-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
-import { DescribeAclsApi, type DescribeAclsRequest } from '../../../kafka/protocol/messages/29-describe-acls.ts'
-import { CreateAclsApi } from '../../../kafka/protocol/messages/30-create-acls.ts'
-import { DeleteAclsApi } from '../../../kafka/protocol/messages/31-delete-acls.ts'
-import type { AclAdmin, AclViewFilter } from '../../../rest/cluster-ports.ts'
+import type { AclAdmin } from '../../../rest/cluster-ports.ts'
 import { entryOf, filterOf, viewOf } from '../../rest/acl-admin.ts'
-import { send } from '../send-request.ts'
 import { forRest, succeeded } from './rest-errors.ts'
 
 export const clientAclAdmin = (client: KafkaClient): AclAdmin => ({
   async list(filter) {
-    const { resources } = succeeded(await forRest(send(client, DescribeAclsApi, requestFilter(filter))))
-    return resources.flatMap(({ acls, ...resource }) => acls.map(acl => viewOf({ ...resource, ...acl })))
+    const selector = filterOf(filter)
+    return succeeded(await forRest(sendToAny(client, (to, signal) => findAcls(to, selector, signal)))).acls.map(viewOf)
   },
   async create(acls) {
-    const creations = acls.map(entryOf).map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
-    for (const result of (await forRest(send(client, CreateAclsApi, { creations }))).results) succeeded(result)
+    const entries = acls.map(entryOf)
+    const results = await forRest(sendToController(client, (to, signal) => createAcls(to, entries, signal)))
+    for (const result of results) succeeded(result)
   },
   async delete(filter) {
-    const { filterResults } = await forRest(send(client, DeleteAclsApi, { filters: [requestFilter(filter)] }))
-    return succeeded(filterResults[0]).matchingAcls.map(acl => viewOf(succeeded(acl)))
+    const selector = filterOf(filter)
+    const [result] = await forRest(sendToController(client, (to, signal) => deleteAcls(to, [selector], signal)))
+    return succeeded(result).acls.map(viewOf)
   },
 })
-
-function requestFilter(filter: AclViewFilter): DescribeAclsRequest {
-  const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = filterOf(filter)
-  return {
-    resourceTypeFilter: resourceType,
-    resourceNameFilter: resourceName,
-    patternTypeFilter: patternType,
-    principalFilter: principal,
-    hostFilter: host,
-    operation,
-    permissionType,
-  }
-}

@@ -1,24 +1,19 @@
 /** The topics, configs and brokers of the destination for REST, through Kafka's admin requests. */
 
-import { sendToController } from '../../../adapters/destination/client/cache/admin-requests.ts'
+import { sendToAny, sendToController } from '../../../adapters/destination/client/cache/admin-requests.ts'
 import { changeTopicsWithinQuota } from '../../../adapters/destination/client/cache/controller-requests.ts'
 import type { ApiError } from '../../../broker/metadata/api-error.ts'
-import { ConfigResourceType } from '../../../broker/metadata/metadata-image.ts'
 import type { ClientWrite, WriteGate } from '../../../broker/replica/write-gate.ts'
 import { sleep } from '../../../core/async/clock.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import { alterConfigs, type ConfigOwner, describeResource } from '../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import type { Connection } from '../../../kafka/client/shared-requests.ts'
-import {
-  alterTopicConfigs,
-  createPartitions,
-  createTopics,
-  deleteTopics,
-} from '../../../kafka/client/topic-requests.ts'
+import { createPartitions, createTopics, deleteTopics } from '../../../kafka/client/topic-requests.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { MetadataApi, type MetadataResponse } from '../../../kafka/protocol/messages/03-metadata.ts'
+import type { MetadataResponse } from '../../../kafka/protocol/messages/03-metadata.ts'
 import type { CreateTopicsResponse } from '../../../kafka/protocol/messages/19-create-topics.ts'
-import { DescribeConfigsApi } from '../../../kafka/protocol/messages/32-describe-configs.ts'
 import type {
   BrokerView,
   ClusterAdmin,
@@ -30,7 +25,6 @@ import type {
 } from '../../../rest/cluster-ports.ts'
 import { gateRefusal } from '../../rest/kafka-refusal.ts'
 import { configView } from '../../rest-cluster-admin.ts'
-import { send, type Target } from '../send-request.ts'
 import { asIntended, type IntendedConfigs } from './intended-configs.ts'
 import { forRest, succeeded } from './rest-errors.ts'
 
@@ -70,23 +64,23 @@ export class ClientClusterAdmin implements ClusterAdmin {
   }
 
   brokerConfigs(brokerId: number): Promise<ConfigView[]> {
-    return this.#configs(ConfigResourceType.BROKER, String(brokerId), { brokerId })
+    return this.#configs('broker', String(brokerId), brokerId)
   }
 
   clusterConfigs(): Promise<ConfigView[]> {
-    return this.#configs(ConfigResourceType.BROKER, '')
+    return this.#configs('broker', '')
   }
 
   async topics(): Promise<TopicView[]> {
-    return (await this.#metadata(null)).sort((a, b) => (a.name < b.name ? -1 : 1))
+    return (await this.#metadata('all')).sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
   async topic(name: string): Promise<TopicView | undefined> {
-    return (await this.#metadata([{ name }]))[0]
+    return (await this.#metadata([name]))[0]
   }
 
   async topicConfigs(name: string): Promise<ConfigView[]> {
-    const configs = await this.#configs(ConfigResourceType.TOPIC, name)
+    const configs = await this.#configs('topic', name)
     const intended = this.#options.intendedOf(name)
     return intended ? configs.map(config => asIntended(config, intended)) : configs
   }
@@ -117,7 +111,7 @@ export class ClientClusterAdmin implements ClusterAdmin {
     await this.#checkGate(topic, { alterConfigs: changes.map(({ name }) => name) })
     const values = changes.map(({ name, operation, value }) => [name, operation === 'DELETE' ? null : value] as const)
     const request = sendToController(this.#options.client, (to, signal) =>
-      alterTopicConfigs(to, [{ name: topic, changes: values }], { validateOnly, signal }),
+      alterConfigs(to, 'topic', [{ name: topic, changes: values }], { validateOnly, signal }),
     )
     succeeded((await forRest(request))[0])
   }
@@ -166,7 +160,7 @@ export class ClientClusterAdmin implements ClusterAdmin {
   async #propagated(name: string, isApplied: (topic: TopicView | undefined) => boolean): Promise<void> {
     const appliedAt = async (brokerId: number): Promise<void> => {
       for (let attempt = 0; attempt < PROPAGATION.attempts; attempt++) {
-        if (isApplied((await this.#metadata([{ name }], { brokerId }))[0])) return
+        if (isApplied((await this.#metadata([name], brokerId))[0])) return
         await sleep(clock, PROPAGATION.intervalMs)
       }
     }
@@ -177,16 +171,22 @@ export class ClientClusterAdmin implements ClusterAdmin {
     ])
   }
 
-  async #metadata(topics: { name: string }[] | null, target: Target = {}): Promise<TopicView[]> {
-    const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false }
-    const response = await forRest(send(this.#options.client, MetadataApi, request, target))
+  #read<T>(brokerId: number | undefined, send: (to: Connection, signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { client } = this.#options
+    if (brokerId === undefined) return forRest(sendToAny(client, send))
+    return forRest(client.timeout.run(async signal => send(await client.pool.sharedTo(brokerId, signal), signal)))
+  }
+
+  async #metadata(names: string[] | 'all', brokerId?: number): Promise<TopicView[]> {
+    const response = await this.#read(brokerId, (to, signal) => requestMetadata(to, names, { signal }))
     return response.topics.flatMap(topic => (isMissing(topic.errorCode) ? [] : topicView(succeeded(topic))))
   }
 
-  async #configs(resourceType: number, resourceName: string, target: Target = {}): Promise<ConfigView[]> {
-    const request = { resources: [{ resourceType, resourceName, configurationKeys: null }], includeSynonyms: true }
-    const response = await forRest(send(this.#options.client, DescribeConfigsApi, request, target))
-    return succeeded(response.results[0])
+  async #configs(owner: ConfigOwner, name: string, brokerId?: number): Promise<ConfigView[]> {
+    const result = await this.#read(brokerId, (to, signal) =>
+      describeResource(to, owner, name, { includeSynonyms: true, signal }),
+    )
+    return succeeded(result)
       .configs.map(config => configView({ ...config, source: config.configSource, sensitive: config.isSensitive }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }

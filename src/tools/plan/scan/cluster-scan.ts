@@ -1,21 +1,19 @@
 /** Reads what a plan needs of either cluster. A value that could not be read is undefined. */
 
 import { sendToAny } from '../../../adapters/destination/client/cache/admin-requests.ts'
-import { OPERATIONS_OMITTED } from '../../../adapters/destination/client/cache/cluster-facts.ts'
 import { AclPattern } from '../../../broker/metadata/acl.ts'
 import { AclResource } from '../../../broker/metadata/authorizer.ts'
 import { ConfigSource } from '../../../broker/metadata/config-resolution.ts'
-import { ConfigResourceType } from '../../../broker/metadata/metadata-image.ts'
 import type { SourceBroker } from '../../../core/vocabulary/cluster-metadata.ts'
-import type { Acl } from '../../../kafka/client/acl-requests.ts'
 import { checked } from '../../../kafka/client/broker-error.ts'
+import { clusterOperations, featureLevel } from '../../../kafka/client/cluster-requests.ts'
+import { describeResource } from '../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import { sourceErrorOf } from '../../../kafka/client/source-error-of.ts'
 import { describeClientQuotas, describeScramUsers } from '../../../kafka/client/user-requests.ts'
-import { MetadataApi, type MetadataResponse } from '../../../kafka/protocol/messages/03-metadata.ts'
-import { ApiVersionsApi } from '../../../kafka/protocol/messages/18-api-versions.ts'
-import { DescribeConfigsApi } from '../../../kafka/protocol/messages/32-describe-configs.ts'
-import { DescribeClusterApi } from '../../../kafka/protocol/messages/60-describe-cluster.ts'
+import type { Acl } from '../../../kafka/protocol/admin-entries.ts'
+import type { MetadataResponse } from '../../../kafka/protocol/messages/03-metadata.ts'
 import { type AccessFacts, unread } from '../../../link/ports/index.ts'
 import type { ClusterAccess, Mode } from '../plan-request.ts'
 import { principalOf } from './principal.ts'
@@ -66,8 +64,6 @@ const SERVICES: readonly (readonly [RegExp, string])[] = [
   [/\.servicebus\.windows\.net$/, 'Azure Event Hubs'],
   [/\.cloud\.goog$/, 'Google Managed Service for Apache Kafka'],
 ]
-/** The first Metadata version with authorized operations. */
-const OPERATIONS_VERSION = 8
 
 /** Resolves to undefined in place of an error. */
 export const orUnknown = <T>(read: Promise<T>): Promise<T | undefined> => read.catch(() => undefined)
@@ -82,9 +78,9 @@ export async function scanCluster(access: ClusterAccess): Promise<ClusterScan> {
   const [topics, acls, operations, brokerConfig, metadataVersion, users, scramUsers, quotas] = await Promise.all([
     describeTopics(kafka, null),
     readAcls(kafka),
-    orUnknown(clusterOperations(kafka)),
+    orUnknown(kafka.pool.sendToAny(clusterOperations)),
     orUnknown(describeBroker(access, broker?.id ?? -1)),
-    orUnknown(featureLevel(kafka, 'metadata.version')),
+    orUnknown(kafka.pool.sendToAny(to => featureLevel(to, 'metadata.version'))),
     kafka.pool.userNames(),
     sendToAny(kafka, describeScramUsers).catch(unread),
     sendToAny(kafka, describeClientQuotas).catch(unread),
@@ -139,40 +135,17 @@ const readAcls = (kafka: KafkaClient): Promise<Pick<ClusterScan, 'acls' | 'denie
 /** `null` stands for all topics. A broker also reports the authorized operations of a topic that does not exist. */
 export async function describeTopics(kafka: KafkaClient, names: readonly string[] | null): Promise<DescribedTopic[]> {
   if (names?.length === 0) return []
-  const { response } = await kafka.pool.sendToAny(to =>
-    to.send(MetadataApi, {
-      topics: names?.map(name => ({ name })) ?? null,
-      allowAutoTopicCreation: false,
-      includeTopicAuthorizedOperations: (to.versionFor(MetadataApi.key) ?? 0) >= OPERATIONS_VERSION,
-    }),
-  )
+  const response = await kafka.pool.sendToAny(to => requestMetadata(to, names ?? 'all', { withPermissions: true }))
   return response.topics.map(topic => ({ ...topic, name: topic.name ?? '' }))
 }
 
-async function clusterOperations({ pool }: KafkaClient): Promise<number | undefined> {
-  const { response } = await pool.sendToAny(to =>
-    to.send(DescribeClusterApi, { includeClusterAuthorizedOperations: true }),
-  )
-  const bits = checked('DescribeCluster', response).clusterAuthorizedOperations
-  return bits === OPERATIONS_OMITTED ? undefined : bits
-}
-
 async function describeBroker({ cluster }: ClusterAccess, brokerId: number): Promise<Map<string, BrokerConfig>> {
-  const resources = [
-    { resourceType: ConfigResourceType.BROKER, resourceName: String(brokerId), configurationKeys: null },
-  ]
-  const { results } = await cluster.send(brokerId, DescribeConfigsApi, { resources })
-  const { configs } = checked('DescribeConfigs', results[0])
+  const result = await cluster.send(brokerId, to => describeResource(to, 'broker', brokerId))
+  const { configs } = checked('DescribeConfigs', result)
   return new Map(
     configs.map(({ name, value, configSource }) => [
       name,
       { value, isSet: configSource !== ConfigSource.DEFAULT, isInFile: configSource === ConfigSource.STATIC_BROKER },
     ]),
   )
-}
-
-export async function featureLevel({ pool }: KafkaClient, feature: string): Promise<number | undefined> {
-  const request = { clientSoftwareName: 'lockstep', clientSoftwareVersion: 'unknown' }
-  const { response } = await pool.sendToAny(to => to.send(ApiVersionsApi, request, { version: 3 }))
-  return response.finalizedFeatures.find(({ name }) => name === feature)?.maxVersionLevel
 }

@@ -15,7 +15,10 @@ import type { Grant } from '../../../core/grant-options.ts'
 import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
 import { checkGrant } from '../../../core/vocabulary/evidence.ts'
 import { describeGroupConfigs } from '../../../kafka/client/group-config-requests.ts'
+import { describeClassicGroups } from '../../../kafka/client/group-members.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { over } from '../../../kafka/client/transaction-requests.ts'
+import { describeTransactions } from '../../../kafka/client/unfinished-transactions.ts'
 import { DescribeGroupsApi } from '../../../kafka/protocol/messages/15-describe-groups.ts'
 import { DescribeTransactionsApi } from '../../../kafka/protocol/messages/65-describe-transactions.ts'
 import { isSelected, matches, type NameFilter } from '../../../link/config/name-filters.ts'
@@ -232,9 +235,7 @@ const groupDenials =
   ({ pool }: KafkaClient): Denials =>
   async groups => {
     const results = await pool.sendToAny(async to =>
-      to.versionFor(DescribeGroupsApi.key) === undefined
-        ? []
-        : (await to.send(DescribeGroupsApi, { groups })).response.groups,
+      to.versionFor(DescribeGroupsApi.key) === undefined ? [] : (await describeClassicGroups(over(to), groups)).groups,
     )
     const refused = new Set(results.flatMap(({ groupId, errorCode }) => (isRefusal(errorCode) ? groupId : [])))
     return groups.map(name => (refused.has(name) ? ['DESCRIBE'] : []))
@@ -245,9 +246,7 @@ const transactionDenials =
   ({ pool }: KafkaClient): Denials =>
   async transactionalIds => {
     const results = await pool.sendToAny(async to =>
-      to.versionFor(DescribeTransactionsApi.key) === undefined
-        ? []
-        : (await to.send(DescribeTransactionsApi, { transactionalIds })).response.transactionStates,
+      to.versionFor(DescribeTransactionsApi.key) === undefined ? [] : describeTransactions(to, transactionalIds),
     )
     const refused = new Set(results.flatMap(one => (isRefusal(one.errorCode) ? one.transactionalId : [])))
     return transactionalIds.map(name => (refused.has(name) ? ['DESCRIBE'] : []))

@@ -2,9 +2,10 @@
 
 import { deniedOperations } from '../../../adapters/destination/client/cache/topic-permissions.ts'
 import { mapAll } from '../../../core/async/bounded-work.ts'
+import { featureLevel } from '../../../kafka/client/cluster-requests.ts'
 import { isNeverMirrored } from '../../../link/config/topic-rules.ts'
 import type { SourceCluster, SourceGroup, TransactionalWriters } from '../../../link/ports/index.ts'
-import { type ClusterScan, describeTopics, featureLevel, orUnknown } from './cluster-scan.ts'
+import { type ClusterScan, describeTopics, orUnknown } from './cluster-scan.ts'
 
 export interface StreamsApplication {
   /** Its `application.id`, which is also its group. */
@@ -59,7 +60,7 @@ export async function scanStreams(
   const ids = found.map(({ id }) => id)
   const [committed, transactionVersion, described] = await Promise.all([
     orUnknown(source.groupOffsets(ids, new AbortController().signal)),
-    orUnknown(featureLevel(kafka, 'transaction.version')),
+    orUnknown(kafka.pool.sendToAny(to => featureLevel(to, 'transaction.version'))),
     orUnknown(describeTopics(kafka, ['__consumer_offsets'])),
   ])
   return {

@@ -3,10 +3,10 @@
 import { ConfigSource } from '../../../broker/metadata/config-resolution.ts'
 import { mapAll, mapBounded } from '../../../core/async/bounded-work.ts'
 import { sleep, systemClock } from '../../../core/async/clock.ts'
-import { describeConfigs } from '../../../kafka/client/cluster-requests.ts'
+import { describeConfigs } from '../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { describeLogSizes } from '../../../kafka/client/partition-sizes.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { DescribeLogDirsApi } from '../../../kafka/protocol/messages/35-describe-log-dirs.ts'
 import type { HostCluster } from '../../host-cluster/host-cluster.ts'
 import { type ClusterScan, type DescribedTopic, orUnknown } from './cluster-scan.ts'
 
@@ -147,16 +147,13 @@ export async function inventoryOf(
 }
 
 async function replicaSizes(cluster: HostCluster): Promise<(place: Place) => number | undefined> {
-  const sizes = new Map<string, number>()
+  const sizes = new Map<number, Map<string, number> | undefined>()
   await mapAll(cluster.brokerIds, async broker => {
-    const response = await orUnknown(cluster.send(broker, DescribeLogDirsApi, { topics: null }))
-    for (const { name, partitions } of response?.results.flatMap(directory => directory.topics) ?? [])
-      for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
-        if (!isFutureKey) sizes.set(`${broker}/${name}/${partitionIndex}`, Number(partitionSize))
+    sizes.set(broker, await orUnknown(cluster.send(broker, to => describeLogSizes(to, null))))
   })
   // A Lockstep node that leads a mirror may keep only its tail, so the largest replica counts.
   return ({ leader, replicas, topic, partition }) => {
-    const sizeAt = (broker: number): number | undefined => sizes.get(`${broker}/${topic}/${partition}`)
+    const sizeAt = (broker: number): number | undefined => sizes.get(broker)?.get(`${topic}-${partition}`)
     return sizeAt(leader) === undefined ? undefined : Math.max(...replicas.map(broker => sizeAt(broker) ?? 0))
   }
 }
@@ -167,7 +164,7 @@ async function readConfigs({ pool }: KafkaClient, topics: readonly DescribedTopi
   await mapBounded([...requests], 2, async some => {
     const names = some.map(({ name }) => name)
     for (const [name, { errorCode, configs }] of (await orUnknown(
-      pool.sendToAny(to => describeConfigs(to, names, {})),
+      pool.sendToAny(to => describeConfigs(to, 'topic', names)),
     )) ?? []) {
       const value = (key: string): string | undefined => configs.find(config => config.name === key)?.value ?? undefined
       if (errorCode === ErrorCode.NONE)

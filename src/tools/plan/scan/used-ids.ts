@@ -2,7 +2,7 @@
 
 import { CLUSTER_METADATA_TOPIC } from '../../../broker/metadata/topic-names.ts'
 import { itemsOf } from '../../../core/properties.ts'
-import { DescribeQuorumApi } from '../../../kafka/protocol/messages/55-describe-quorum.ts'
+import { describeQuorum, requestCluster } from '../../../kafka/client/cluster-requests.ts'
 import { DescribeClusterApi } from '../../../kafka/protocol/messages/60-describe-cluster.ts'
 import { type ClusterScan, orUnknown } from './cluster-scan.ts'
 
@@ -20,25 +20,23 @@ export interface UsedIds {
 /** Metadata omits stopped brokers, and no single request shows them in every release. A node checks its id again. */
 export async function usedIds({ access, brokers, topics, brokerConfig }: ClusterScan): Promise<UsedIds> {
   const { pool } = access.cluster.kafka
-  const ofMetadataLog = { topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] }
-  const withFenced = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
   const [cluster, quorum] = await Promise.all([
     // A broker closes the connection at a version that it lacks, which would fail the other request too.
     orUnknown(
       pool.sendToAny(async to =>
         (to.versionFor(DescribeClusterApi.key) ?? 0) < FENCED_VERSION
           ? undefined
-          : to.send(DescribeClusterApi, withFenced),
+          : requestCluster(to, { includeFencedBrokers: true }),
       ),
     ),
-    orUnknown(pool.sendToAny(to => to.send(DescribeQuorumApi, ofMetadataLog))),
+    orUnknown(pool.sendToAny(to => describeQuorum(to, CLUSTER_METADATA_TOPIC))),
   ])
   const staticVoters = itemsOf(brokerConfig?.get('controller.quorum.voters')?.value ?? '').map(Number.parseFloat)
-  const { currentVoters = [], observers = [] } = quorum?.response.topics[0]?.partitions[0] ?? {}
+  const { currentVoters = [], observers = [] } = quorum?.topics[0]?.partitions[0] ?? {}
   const ids = [
     ...brokers.map(({ id }) => id),
     ...topics.flatMap(({ partitions }) => partitions.flatMap(({ replicaNodes }) => replicaNodes)),
-    ...(cluster?.response.brokers.map(({ brokerId }) => brokerId) ?? []),
+    ...(cluster?.brokers.map(({ brokerId }) => brokerId) ?? []),
     ...[...currentVoters, ...observers].map(({ replicaId }) => replicaId),
     ...staticVoters,
   ]

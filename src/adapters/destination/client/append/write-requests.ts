@@ -1,12 +1,12 @@
 /** The requests that change a partition's log, each on connections of its own to the leader. */
 
 import type { Clock } from '../../../../core/async/clock.ts'
-import { offsetFromWire, offsetToWire } from '../../../../core/offset.ts'
+import { offsetFromWire } from '../../../../core/offset.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { BrokerError, checked } from '../../../../kafka/client/broker-error.ts'
+import { deleteRecords as sendDeleteRecords } from '../../../../kafka/client/partition-requests.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { ProduceApi, type ProduceResponse } from '../../../../kafka/protocol/messages/00-produce.ts'
-import { DeleteRecordsApi } from '../../../../kafka/protocol/messages/21-delete-records.ts'
 import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
 import { type MarkedLog, readMarked } from './marker-check.ts'
 import { type LaneApi, type LaneTiming, RequestLane } from './request-lane.ts'
@@ -125,15 +125,9 @@ const deleteRecords = (timeoutMs: number): LaneApi<Write<{ offset: number }>, nu
   sizeMax: 10_000,
   inFlightMax: 1,
   async send(connection, items) {
-    const topics = byTopic(items).map(([name, writes]) => ({
-      name,
-      partitions: writes.map(({ target, offset }) => ({
-        partitionIndex: target.partition,
-        offset: offsetToWire(offset),
-      })),
-    }))
-    const entries = entriesOf((await connection.send(DeleteRecordsApi, { topics, timeoutMs })).response.topics)
-    return item => offsetFromWire(checked(`DeleteRecords for ${keyOf(item)}`, entries.get(keyOf(item))).lowWatermark)
+    const starts = items.map(({ target, offset }) => ({ ...target, offset }))
+    const startOf = await sendDeleteRecords(connection, starts, timeoutMs)
+    return ({ target }) => startOf(target)
   },
 })
 

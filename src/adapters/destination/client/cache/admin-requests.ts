@@ -1,15 +1,14 @@
 /** Changes of topics, configs and ACLs through the client port. Concurrent calls share a request. */
 
 import type { ApiError } from '../../../../broker/metadata/api-error.ts'
-import { exactFilter } from '../../../../kafka/client/acl-requests.ts'
+import { createAcls, deleteAcls } from '../../../../kafka/client/acl-requests.ts'
+import { alterConfigs } from '../../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
 import type { Connection } from '../../../../kafka/client/shared-requests.ts'
-import { alterTopicConfigs, createPartitions, createTopics } from '../../../../kafka/client/topic-requests.ts'
+import { createPartitions, createTopics } from '../../../../kafka/client/topic-requests.ts'
 import type { BrokerConnection } from '../../../../kafka/network/broker-connection.ts'
 import { asValidation } from '../../../../kafka/network/mutation-quota.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
-import { CreateAclsApi } from '../../../../kafka/protocol/messages/30-create-acls.ts'
-import { DeleteAclsApi } from '../../../../kafka/protocol/messages/31-delete-acls.ts'
 import type { AclBinding, DestinationAdmin } from '../../../../link/ports/index.ts'
 import { batched, type Command } from '../../controller-batches.ts'
 import type { SendChange } from '../changes-in-flight.ts'
@@ -83,7 +82,7 @@ export const configAlterations = (
   batched<{ name: string; changes: ConfigChanges }, NamedResult>(
     async alterations => {
       const results = await sendUnderLease(client, underLease, (to, signal) =>
-        alterTopicConfigs(to, alterations, { validateOnly, signal }),
+        alterConfigs(to, 'topic', alterations, { validateOnly, signal }),
       )
       return results.map(result => ({ ...result, name: result.resourceName }))
     },
@@ -91,21 +90,11 @@ export const configAlterations = (
   )
 
 export const aclCreations = (client: KafkaClient, underLease: SendChange): Command<AclBinding> =>
-  batched<AclBinding, ApiError>(async acls => {
-    const creations = acls.map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
-    const { response } = await sendUnderLease(client, underLease, (to, signal) =>
-      to.send(CreateAclsApi, { creations }, { signal }),
-    )
-    return response.results
-  })
+  batched<AclBinding, ApiError>(acls =>
+    sendUnderLease(client, underLease, (to, signal) => createAcls(to, acls, signal)),
+  )
 
 export const aclDeletions = (client: KafkaClient, underLease: SendChange): Command<AclBinding> =>
-  batched<AclBinding, ApiError>(async acls => {
-    const filters = acls.map(exactFilter)
-    const { response } = await sendUnderLease(client, underLease, (to, signal) =>
-      to.send(DeleteAclsApi, { filters }, { signal }),
-    )
-    return response.filterResults.map(
-      result => result.matchingAcls.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? result,
-    )
-  })
+  batched<AclBinding, ApiError>(acls =>
+    sendUnderLease(client, underLease, (to, signal) => deleteAcls(to, acls, signal)),
+  )

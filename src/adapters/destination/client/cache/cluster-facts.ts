@@ -2,21 +2,18 @@
 
 import { AclOperation } from '../../../../broker/metadata/authorizer.ts'
 import { ConfigSource, effectiveTopicConfig } from '../../../../broker/metadata/config-resolution.ts'
-import { ConfigResourceType } from '../../../../broker/metadata/metadata-image.ts'
 import { topicConfigs } from '../../../../broker/metadata/topic-configs.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
 import { checked } from '../../../../kafka/client/broker-error.ts'
+import { clusterOperations, featureLevel } from '../../../../kafka/client/cluster-requests.ts'
+import { describeResource } from '../../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
 import type { Connection } from '../../../../kafka/client/shared-requests.ts'
+import { requestScramUsers } from '../../../../kafka/client/user-requests.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
-import { ApiVersionsApi } from '../../../../kafka/protocol/messages/18-api-versions.ts'
 import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
-import {
-  DescribeConfigsApi,
-  type DescribeConfigsResponse,
-} from '../../../../kafka/protocol/messages/32-describe-configs.ts'
+import type { DescribeConfigsResponse } from '../../../../kafka/protocol/messages/32-describe-configs.ts'
 import { DescribeUserScramCredentialsApi } from '../../../../kafka/protocol/messages/50-describe-user-scram-credentials.ts'
-import { DescribeClusterApi } from '../../../../kafka/protocol/messages/60-describe-cluster.ts'
 import { AlterShareGroupOffsetsApi } from '../../../../kafka/protocol/messages/91-alter-share-group-offsets.ts'
 import { sendToAny } from './admin-requests.ts'
 import { Propagation } from './propagation.ts'
@@ -44,9 +41,6 @@ export interface ClusterFactsOptions {
 
 type DescribedConfig = DescribeConfigsResponse['results'][number]['configs'][number]
 
-/** What a broker returns for the authorized operations if it does not report them. */
-export const OPERATIONS_OMITTED = -2147483648
-
 /** The defaults are read from `referenceTopic`, because broker configs need a permission on the cluster. */
 export async function readClusterFacts({ client, clock, referenceTopic }: ClusterFactsOptions): Promise<ClusterFacts> {
   const readAt = async (brokerId: number) => describeTopic(await client.connections.to(brokerId), referenceTopic)
@@ -67,20 +61,20 @@ export async function readClusterFacts({ client, clock, referenceTopic }: Cluste
 export async function readClusterPermissions(
   to: Connection,
 ): Promise<Pick<ClusterFacts, 'mayAlterAcls' | 'mayWriteMarkers'>> {
-  const may = await readPermissions(to)
+  const operations = await clusterOperations(to)
+  const may = (operation: number): boolean => operations === undefined || (operations & (1 << operation)) !== 0
   return {
     mayAlterAcls: may(AclOperation.ALTER),
-    mayWriteMarkers: supports(to, WriteTxnMarkersApi) && [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some(may),
+    mayWriteMarkers:
+      supports(to, WriteTxnMarkersApi.key) && [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some(may),
   }
 }
 
-const supports = (connection: Connection, { key }: { readonly key: number }): boolean =>
-  connection.versionFor(key) !== undefined
+const supports = (connection: Connection, apiKey: number): boolean => connection.versionFor(apiKey) !== undefined
 
 async function describeTopic(connection: Connection, topic: string): Promise<readonly DescribedConfig[]> {
-  const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic, configurationKeys: null }]
-  const { response } = await connection.send(DescribeConfigsApi, { resources, includeSynonyms: true })
-  return checked(`DescribeConfigs for topic ${topic}`, response.results[0]).configs
+  const result = await describeResource(connection, 'topic', topic, { includeSynonyms: true })
+  return checked(`DescribeConfigs for topic ${topic}`, result).configs
 }
 
 /** The synonyms of a config are the broker properties behind it, with the one that applies first. */
@@ -93,24 +87,11 @@ function inheritedValue({ name, value, configSource, synonyms }: DescribedConfig
   return effectiveTopicConfig(config, { broker: new Map(), defaultBroker: new Map(), file }) ?? null
 }
 
-async function readPermissions(connection: Connection): Promise<(operation: number) => boolean> {
-  if (!supports(connection, DescribeClusterApi)) return () => true
-  const { response } = await connection.send(DescribeClusterApi, { includeClusterAuthorizedOperations: true })
-  const { errorCode, clusterAuthorizedOperations: operations } = response
-  const isUnknown = errorCode !== ErrorCode.NONE || operations === OPERATIONS_OMITTED
-  return operation => isUnknown || (operations & (1 << operation)) !== 0
-}
+const hasShareGroups = async (to: Connection): Promise<boolean> =>
+  supports(to, AlterShareGroupOffsetsApi.key) && ((await featureLevel(to, 'share.version')) ?? 0) > 0
 
-async function hasShareGroups(connection: Connection): Promise<boolean> {
-  if (!supports(connection, AlterShareGroupOffsetsApi)) return false
-  const request = { clientSoftwareName: 'lockstep', clientSoftwareVersion: 'unknown' }
-  const { response } = await connection.send(ApiVersionsApi, request, { version: 3 })
-  return response.finalizedFeatures.some(({ name, maxVersionLevel }) => name === 'share.version' && maxVersionLevel > 0)
-}
-
-async function readScramUsers(connection: Connection): Promise<Set<string>> {
-  if (!supports(connection, DescribeUserScramCredentialsApi)) return new Set()
-  // An empty list also means all users. Kafka never responds if it refuses a request whose list is null.
-  const { response } = await connection.send(DescribeUserScramCredentialsApi, { users: [] })
-  return new Set(response.results.flatMap(({ user, errorCode }) => (errorCode === ErrorCode.NONE ? user : [])))
+async function readScramUsers(to: Connection): Promise<Set<string>> {
+  if (!supports(to, DescribeUserScramCredentialsApi.key)) return new Set()
+  const { results } = await requestScramUsers(to)
+  return new Set(results.flatMap(({ user, errorCode }) => (errorCode === ErrorCode.NONE ? user : [])))
 }

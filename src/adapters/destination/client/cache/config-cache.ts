@@ -7,7 +7,7 @@ import { Batcher } from '../../../../core/async/batcher.ts'
 import { chunksOf } from '../../../../core/async/chunks.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { BrokerError, checked } from '../../../../kafka/client/broker-error.ts'
-import { describeConfigs } from '../../../../kafka/client/cluster-requests.ts'
+import { describeConfigs } from '../../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
 import { type BrokerCall, perBroker } from '../../../../kafka/client/shared-requests.ts'
 import { ErrorCode, errorName } from '../../../../kafka/protocol/errors.ts'
@@ -61,7 +61,7 @@ export class ConfigCache {
       async send(connection, items) {
         const keys = [...new Set(items.flatMap(item => item.keys))]
         const names = items.map(({ name }) => name)
-        const results = await describeConfigs(connection, names, { keys })
+        const results = await describeConfigs(connection, 'topic', names, { keys })
         return ({ name }) => overridesOf(checked(`DescribeConfigs for topic ${name}`, results.get(name)).configs)
       },
     })
@@ -120,7 +120,7 @@ export class ConfigCache {
   async #read(topics: readonly Topic[]): Promise<number[]> {
     const beganAt = ++this.#ticks
     const names = [...new Set(topics.map(({ name }) => name))]
-    const results = await this.#propagation.read((to, signal) => describeConfigs(to, names, { signal }))
+    const results = await this.#propagation.read((to, signal) => describeConfigs(to, 'topic', names, { signal }))
     return topics.map(({ name, topicId }) => {
       const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, configs = [] } = results.get(name) ?? {}
       const order = this.#orderOf(topicId)

@@ -6,8 +6,8 @@
 import type { Clock } from '../../../../core/async/clock.ts'
 import { within } from '../../../../core/async/time-limit.ts'
 import { messageOf } from '../../../../core/errors.ts'
+import { alterConfigs } from '../../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
-import { alterTopicConfigs } from '../../../../kafka/client/topic-requests.ts'
 import { clientStateTopicName } from '../members/names.ts'
 import { sendToController } from './admin-requests.ts'
 import { NO_CONTROLLER } from './controller-requests.ts'
@@ -22,7 +22,7 @@ export function controllerCheck(client: KafkaClient, clock: Clock): () => Promis
   let respondedAtMs = Number.NEGATIVE_INFINITY
   let inFlight: Promise<string | undefined> | undefined
   const probe = async (): Promise<undefined> => {
-    await sendToController(client, (to, signal) => alterTopicConfigs(to, noChange, { validateOnly: true, signal }))
+    await sendToController(client, (to, signal) => alterConfigs(to, 'topic', noChange, { validateOnly: true, signal }))
     respondedAtMs = clock.monotonicMs()
   }
   return async () => {

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { AclPermission } from '../../../../broker/metadata/acl.ts'
 import { AclOperation } from '../../../../broker/metadata/authorizer.ts'
 import { textsOf } from '../../../../core/vocabulary/warnings.ts'
+import { OPERATIONS_OMITTED } from '../../../../kafka/client/metadata-request.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../../kafka/protocol/messages/03-metadata.ts'
 import {
@@ -13,7 +14,6 @@ import {
 } from '../../../../kafka/protocol/messages/60-describe-cluster.ts'
 import { ClientBench, createMirror } from '../fakes/client-bench.ts'
 import { denyWrite } from '../fence/fence-rules.ts'
-import { OPERATIONS_OMITTED } from './cluster-facts.ts'
 
 function reportOnTopics(bench: ClientBench, topicAuthorizedOperations: number): void {
   bench.interceptions.set(MetadataApi.key, (response: MetadataResponse) => ({

@@ -4,9 +4,9 @@ import { AclOperation, type AclOperationName } from '../../../../broker/metadata
 import { isRefusal, missingPermission } from '../../../../broker/metadata/missing-permission.ts'
 import { Batcher } from '../../../../core/async/batcher.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
-import { MetadataApi, type MetadataResponse } from '../../../../kafka/protocol/messages/03-metadata.ts'
+import { OPERATIONS_OMITTED, requestMetadata } from '../../../../kafka/client/metadata-request.ts'
+import type { MetadataResponse } from '../../../../kafka/protocol/messages/03-metadata.ts'
 import { sendToAny } from './admin-requests.ts'
-import { OPERATIONS_OMITTED } from './cluster-facts.ts'
 
 type DescribedTopic = MetadataResponse['topics'][number] | undefined
 
@@ -23,9 +23,9 @@ export type TopicPermissions = (name: string, operations: readonly AclOperationN
 /** Concurrent calls share a request. */
 export function topicPermissions(client: KafkaClient): TopicPermissions {
   const described = new Batcher<string, DescribedTopic>(async names => {
-    const topics = [...new Set(names)].map(name => ({ name }))
-    const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
-    const { response } = await sendToAny(client, (to, signal) => to.send(MetadataApi, request, { signal }))
+    const response = await sendToAny(client, (to, signal) =>
+      requestMetadata(to, names, { signal, withPermissions: true }),
+    )
     const byName = new Map(response.topics.map(topic => [topic.name, topic]))
     return names.map(name => byName.get(name))
   })

@@ -10,10 +10,11 @@ import { probeName } from '../../../../broker/metadata/probe-names.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
 import { randomUuid } from '../../../../core/uuid.ts'
 import { describeAcls } from '../../../../kafka/client/acl-requests.ts'
+import { onlyResult } from '../../../../kafka/client/broker-error.ts'
+import { findCoordinators } from '../../../../kafka/client/group-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
+import { requestMetadata } from '../../../../kafka/client/metadata-request.ts'
 import type { BrokerConnection } from '../../../../kafka/network/broker-connection.ts'
-import { MetadataApi } from '../../../../kafka/protocol/messages/03-metadata.ts'
-import { FindCoordinatorApi } from '../../../../kafka/protocol/messages/10-find-coordinator.ts'
 import { type AclBinding, coversName } from '../../../../link/ports/index.ts'
 import type { AclCache } from '../cache/acl-cache.ts'
 import { sendToAny } from '../cache/admin-requests.ts'
@@ -179,11 +180,10 @@ async function requireShown(to: BrokerConnection, entries: readonly AclBinding[]
 
 async function mayDescribe(to: BrokerConnection, resource: ResourcePattern, signal: AbortSignal): Promise<boolean> {
   const { resourceType, resourceName: name } = resource
-  if (resourceType === AclResource.TOPIC) {
-    const { response } = await to.send(MetadataApi, { topics: [{ name }], allowAutoTopicCreation: false }, { signal })
-    return response.topics.every(({ errorCode }) => !isRefusal(errorCode))
-  }
-  const request = { key: name, keyType: resourceType === AclResource.GROUP ? 0 : 1 }
-  const version = to.versionFor(FindCoordinatorApi.key, { min: 1, max: 3 })
-  return !isRefusal((await to.send(FindCoordinatorApi, request, { version, signal })).response.errorCode)
+  const keyType = resourceType === AclResource.GROUP ? 0 : 1
+  const results: readonly { readonly errorCode: number }[] =
+    resourceType === AclResource.TOPIC
+      ? (await requestMetadata(to, [name], { signal })).topics
+      : [...(await findCoordinators(to, [name], { keyType, signal })).values()]
+  return !isRefusal(onlyResult(`a request for ${name}`, results).errorCode)
 }

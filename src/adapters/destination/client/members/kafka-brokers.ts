@@ -2,7 +2,7 @@
 
 import { withDeadline } from '../../../../core/async/time-limit.ts'
 import type { SourceBroker } from '../../../../core/vocabulary/cluster-metadata.ts'
-import { restUrlOfBroker } from '../../../../kafka/network/rest-discovery.ts'
+import { restUrlOfBroker } from '../../../../kafka/client/config-requests.ts'
 import type { Environment } from './environment.ts'
 
 const TIMEOUT_MS = 5000

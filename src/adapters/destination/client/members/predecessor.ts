@@ -3,7 +3,8 @@
  * pause all others until its previous session has expired. It waits for that outside the group instead.
  */
 import { sleep } from '../../../../core/async/clock.ts'
-import { DescribeGroupsApi } from '../../../../kafka/protocol/messages/15-describe-groups.ts'
+import { describeClassicGroups } from '../../../../kafka/client/group-members.ts'
+import type { SendInVersions } from '../../../../kafka/client/transaction-requests.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
 import { decodeSigned } from './assignment.ts'
 import { CoordinatorConnection, groupPermission } from './coordinator-connection.ts'
@@ -26,8 +27,9 @@ export async function awaitPredecessor(
   const permission = groupPermission(options.names)
   const connection = new CoordinatorConnection(options, permission)
   const wouldPauseOthers = async (): Promise<boolean> => {
-    const how = { min: 0, max: 5, timeoutMs: TIMEOUT_MS }
-    const [group] = (await connection.send(DescribeGroupsApi, { groups: [permission.name] }, how)).groups
+    const send: SendInVersions = (api, request, range) =>
+      connection.send(api, request, { ...range, timeoutMs: TIMEOUT_MS })
+    const [group] = (await describeClassicGroups(send, [permission.name])).groups
     if (group?.groupState !== 'Stable' || group.members.length < 2) return false
     return group.members.some(one => decodeSigned('subscription', one.memberMetadata, signatures)?.nodeId === nodeId)
   }

@@ -5,7 +5,7 @@ import { isRefusal, missingPermission } from '../../../../broker/metadata/missin
 import { Backoff } from '../../../../core/async/backoff.ts'
 import { retryUntil } from '../../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
-import { describeConfigs } from '../../../../kafka/client/cluster-requests.ts'
+import { describeConfigs } from '../../../../kafka/client/config-requests.ts'
 import type { TopicResult } from '../../../../kafka/client/metadata-request.ts'
 import { createTopics } from '../../../../kafka/client/topic-requests.ts'
 import { isThrottled } from '../../../../kafka/network/mutation-quota.ts'
@@ -137,7 +137,7 @@ export class RemoteTopic implements InternalTopic {
   async #checkCleanupPolicy(): Promise<void> {
     const { client, name, cleanupPolicy } = this.#options
     if (cleanupPolicy !== 'compact') return
-    const results = await describeConfigs(await client.connections.to(this.#leader), [name], {
+    const results = await describeConfigs(await client.connections.to(this.#leader), 'topic', [name], {
       keys: ['cleanup.policy'],
     })
     const result = results.get(name)
