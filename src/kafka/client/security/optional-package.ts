@@ -22,7 +22,7 @@ export function installCommand(name: string, root: string): string {
   if (basename(dirname(root)) !== 'node_modules') return `npm ci --include=dev --prefix ${quoted(root)}`
   const { peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const spec = `${name}@${/\d+/.exec(peerDependencies[name])}`
-  const project = resolve(root, '../../..')
+  const project = resolve(root, '../..')
   // A global installation is in PREFIX/lib/node_modules, without a package.json above it.
   return existsSync(join(project, 'package.json'))
     ? `npm install --prefix ${quoted(project)} ${spec}`
