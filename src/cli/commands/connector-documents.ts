@@ -1,7 +1,7 @@
 /** Reads JSON and YAML for `lockstep import mirror-maker`, with the values that Connect and Kubernetes give them. */
 import type { ScalarTag } from 'yaml'
 import { UsageError } from '../usage-error.ts'
-import { readYaml, type YamlDocument, YamlError } from './apply/yaml-reader.ts'
+import { readYaml, UnrenderedTemplate, type YamlDocument, YamlError } from './apply/yaml-reader.ts'
 
 function integerOf(text: string): bigint {
   const digits = text.replace(/^[-+]|_/g, '').replace(/^0(?=[0-7]+$)/, '0o')
@@ -39,7 +39,7 @@ export function readDocuments(file: string, text: string): YamlDocument[] {
   } catch (error) {
     if (!(error instanceof YamlError)) throw error
     const place = `${file}:${error.line}`
-    if (error.message.includes('{{'))
+    if (error instanceof UnrenderedTemplate)
       throw new UsageError(`${place}: {{ … }} is an unrendered template; render the file first`)
     if (/^\s*\/\//.test(text.split('\n')[error.line - 1] ?? ''))
       throw new UsageError(`${place}: JSON has no comments; remove this line`)

@@ -1,7 +1,7 @@
 /** Translates MirrorMaker's lists of Java regular expressions into name filters that match the same names. */
 import { ConfigValueError } from '../../core/config-rows.ts'
 import type { NameFilter } from '../../link/config/name-filters.ts'
-import { nameRegex } from '../../link/config/name-regex.ts'
+import { compileNameRegex } from '../../link/config/name-regex.ts'
 
 export type NamePattern = Pick<NameFilter, 'name' | 'patternType'>
 
@@ -10,7 +10,7 @@ const TOKEN =
   /\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\u[\da-fA-F]{4}|\\.|\[\^?\]?(?:\\Q.*?\\E|\\.|[^\]\\])*\]|\(\?(?:<[a-zA-Z]\w*>|[a-zA-Z-]*[:)])|\{\d+(?:,\d*)?\}|./gsu
 const ESCAPE = /\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\u[\da-fA-F]{4}|\\./gsu
 const POSIX_CLASS = /^\\([pP])\{(Lower|Upper|ASCII|Alpha|Digit|Alnum|Punct|Graph|Print|Blank|Cntrl|XDigit|Space)\}$/
-/** Escapes that mean the same in both syntaxes, and back-references, which `nameRegex` explains. */
+/** Escapes that mean the same in both syntaxes, and back-references, which `compileNameRegex` explains. */
 const SHARED_ESCAPE = /^\\([^a-zA-Z0]|[dDwWsSbBAztnrfaxkpP]|x\{\w+\}|[pP]\{[LMNPSZ][a-z]?\})$/
 const FLAGS = /^\(\?([a-zA-Z-]+)[:)]$/
 const LITERAL = /^([^\\.[\](){}*+?^$|]|\\[^a-zA-Z\d])$/u
@@ -40,8 +40,7 @@ export function translatePatterns(
       if (tokens.length > 0) patterns.push(patternOf(flags, tokens))
     } catch (error) {
       if (!(error instanceof ConfigValueError)) throw error
-      const cause = error.message.replace(/^has the REGEX filter '.*?', which /s, '')
-      problems.push(`The pattern '${tokens.join('').slice(0, 200)}' ${cause}.`)
+      problems.push(`The pattern '${tokens.join('').slice(0, 200)}' ${error.message}.`)
     }
     flags += tokens.filter((token, index) => /^\(\?[ism-]+\)$/.test(token) && depthAt(tokens, index) === 0).join('')
   }
@@ -87,7 +86,8 @@ function patternOf(flags: string, tokens: readonly string[]): NamePattern {
   const name = flags + tokens.map(translatedToken).join('')
   if (/\(\?[a-z]*i/.test(name) && /[^ -~]/.test(name))
     throw new ConfigValueError('ignores the case of letters outside ASCII in RE2, but not in Java. Remove the flag i')
-  nameRegex(name)
+  const regex = compileNameRegex(name)
+  if (typeof regex === 'string') throw new ConfigValueError(regex)
   return { name, patternType: 'REGEX' }
 }
 

@@ -26,10 +26,13 @@ export const isTransientSourceError = (error: unknown): boolean =>
 /** A failed request to the source. The message names host, topic or api. */
 export class SourceError extends Error {
   readonly failure: SourceFailure
+  /** The broker had accepted the connection, which then closed. */
+  readonly isDisconnect: boolean
 
-  constructor(failure: SourceFailure, message: string, options?: ErrorOptions) {
+  constructor(failure: SourceFailure, message: string, options?: ErrorOptions & { isDisconnect?: boolean }) {
     super(message, options)
     this.name = 'SourceError'
     this.failure = failure
+    this.isDisconnect = options?.isDisconnect ?? false
   }
 }

@@ -35,7 +35,10 @@ export function sourceErrorOf(error: unknown): SourceError {
   if (error instanceof SourceError) return error
   if (error instanceof BrokerError) return sourceErrorForCode(error.errorCode, `${error.request} failed`)
   if (error instanceof ConnectionError)
-    return new SourceError(failureByKind[error.kind], error.message, { cause: error })
+    return new SourceError(failureByKind[error.kind], error.message, {
+      cause: error,
+      isDisconnect: error.kind === 'closed',
+    })
   return new SourceError('protocol', messageOf(error), { cause: error })
 }
 

@@ -15,7 +15,7 @@ const cache = new Map<string, RE2JS>()
 export function nameRegex(pattern: string): RE2JS {
   const cached = cache.get(pattern)
   if (cached) return cached
-  const regex = compile(pattern)
+  const regex = compileNameRegex(pattern)
   if (typeof regex === 'string') {
     const shown = pattern.length > 80 ? `${pattern.slice(0, 80)}…` : pattern
     throw new ConfigValueError(`has the REGEX filter '${shown}', which ${regex}`)
@@ -26,7 +26,7 @@ export function nameRegex(pattern: string): RE2JS {
 }
 
 /** Returns the problem and its remedy, as a phrase that follows "which", if a filter cannot use the expression. */
-function compile(pattern: string): RE2JS | string {
+export function compileNameRegex(pattern: string): RE2JS | string {
   if (pattern.length > LENGTH_MAX) return `is longer than ${LENGTH_MAX} characters. Split it into several filters`
   const unsupported = unsupportedSyntax(pattern)
   if (unsupported) return unsupported

@@ -77,7 +77,7 @@ export class FakeSource implements SourceClusterFactory {
   /** The states that ListGroups reports. */
   readonly groupStates = new Map<string, string>()
   /** Set: every question fails with it. */
-  failure: { readonly failure: SourceFailure; readonly message: string } | undefined
+  failure: { readonly failure: SourceFailure; readonly message: string; readonly isDisconnect?: boolean } | undefined
   /** Set: questions fail with it, while fetches go on. */
   requestFailure: { readonly failure: SourceFailure; readonly message: string } | undefined
   /** Set: a broker that the source advertises cannot be reached. */

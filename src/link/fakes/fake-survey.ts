@@ -1,7 +1,7 @@
 /** What the source in memory answers about itself; the fake source spreads it into its clusters. */
 import { type SourceCluster, SourceError, type SourceFailure } from '../ports/index.ts'
 
-type Failed = { readonly failure: SourceFailure; readonly message: string }
+type Failed = { readonly failure: SourceFailure; readonly message: string; readonly isDisconnect?: boolean }
 
 interface SurveyedSource {
   readonly clusterId: string
@@ -16,7 +16,7 @@ interface SurveyedSource {
   readonly missingApis: readonly string[]
 }
 
-const errorOf = (failed: Failed | undefined) => failed && new SourceError(failed.failure, failed.message)
+const errorOf = (failed: Failed | undefined) => failed && new SourceError(failed.failure, failed.message, failed)
 
 export const fakeSurvey = (source: SurveyedSource, servers: readonly string[]) =>
   ({

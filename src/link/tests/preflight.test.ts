@@ -85,7 +85,11 @@ test('each kind of failure is the failure of its check; what comes before passed
 
 test('a broker that disconnects an unsecured link points to security.protocol', async () => {
   const { fixture, preflight, create } = await started()
-  fixture.source.failure = { failure: 'tcp', message: 'west:9093: the broker closed the connection' }
+  fixture.source.failure = {
+    failure: 'tcp',
+    message: 'west:9093: the broker closed the connection',
+    isDisconnect: true,
+  }
   match((await preflight()).found('TCP')?.hint ?? '', /security\.protocol/)
   await rejects(create(), /the listener may not accept security\.protocol=PLAINTEXT\.$/)
   await fixture.engine.stop()

@@ -41,7 +41,7 @@ export class BrokerDefaults implements BrokerConfigs {
   #read:
     | { readonly of: BrokerFile; readonly file: Map<string, string>; readonly epoch: number; readonly atMs: number }
     | undefined
-  #problem = 'no Kafka broker has responded yet'
+  #problem: string | undefined
   /** The broker whose last request failed. It is tried last. */
   #failedId: number | undefined
   #apis: BrokerApis | undefined
@@ -75,7 +75,8 @@ export class BrokerDefaults implements BrokerConfigs {
     const read = this.#read
     const isKnown = read && (read.of.effective !== undefined || resourceType === ConfigResourceType.TOPIC)
     if (isKnown) return { brokerId: read.of.brokerId, file: read.file }
-    return { unknown: `The defaults of the Kafka brokers are unknown: ${read ? CANNOT_DESCRIBE : this.#problem}` }
+    const problem = read ? CANNOT_DESCRIBE : (this.#problem ?? 'no Kafka broker has responded yet')
+    return { unknown: `The defaults of the Kafka brokers are unknown: ${problem}` }
   }
 
   async describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse['results']> {
@@ -110,7 +111,7 @@ export class BrokerDefaults implements BrokerConfigs {
         return
       } catch (error) {
         const problem = `broker ${id}: ${messageOf(error)}`
-        if (!this.#closing.signal.aborted && !read && !this.#problem.startsWith('broker '))
+        if (!this.#closing.signal.aborted && !read && this.#problem === undefined)
           logger.warn('could not read the defaults of the Kafka brokers yet', { problem })
         this.#problem = problem
       }

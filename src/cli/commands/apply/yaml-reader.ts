@@ -72,7 +72,9 @@ export function readYaml(text: string, { tags = [], isLastKeyKept = false }: Dia
     const error = document.errors[0] ?? document.warnings[0]
     if (error) {
       const line = lineAt(error.pos[0])
-      throw new YamlError(line, `invalid YAML: ${remedyFor(text.split('\n')[line - 1] ?? '') ?? error.message}`)
+      const content = text.split('\n')[line - 1] ?? ''
+      if (withoutQuoted(content).includes('{{')) throw new UnrenderedTemplate(line, `invalid YAML: ${TEMPLATE}`)
+      throw new YamlError(line, `invalid YAML: ${remedyFor(content) ?? error.message}`)
     }
     const root = resolver.resolveDocument(document.contents)
     const start = document.contents?.range[0] ?? 0
@@ -88,14 +90,18 @@ export function pastingProblems(text: string, file: string): string[] {
   })
 }
 
+/** The file still has the `{{ … }}` of a template. */
+export class UnrenderedTemplate extends YamlError {}
+
+const withoutQuoted = (line: string): string => line.replace(/"[^"]*"|'[^']*'|\s#.*/g, '""')
+
 const TEMPLATE =
   '{{ … }} is an unrendered template. YAML reads it as a mapping, and only filters and consistency sets take a mapping; ' +
   'render the file first'
 
 /** Explains the syntax error of a line that has a well-known mistake. */
 function remedyFor(line: string): string | undefined {
-  const unquoted = line.replace(/"[^"]*"|'[^']*'|\s#.*/g, '""')
-  if (unquoted.includes('{{')) return TEMPLATE
+  const unquoted = withoutQuoted(line)
   if (/[:[,-]\s*\*\s*($|[,}\]"])/.test(unquoted)) return 'a * without quotes begins an alias; write "*"'
   if (unquoted.includes('${')) return `inside { } or [ ], put a reference in quotes, as in "\${file:PATH}"`
   if (/\bname:\s*(\[|"[^"]*\\)/.test(line)) return 'put a name that begins with [ or has a backslash in single quotes'
@@ -171,7 +177,8 @@ class Resolver {
     const own = new Set<string>()
     for (const { key, value: node } of map.items) {
       const name = this.#resolve(key, level).content ?? 'null'
-      if (typeof name !== 'string') return this.#refuse(key, isMap(key) ? TEMPLATE : 'a list cannot be a key')
+      if (isMap(key)) throw new UnrenderedTemplate(this.#lineAt(key.range[0]), TEMPLATE)
+      if (typeof name !== 'string') return this.#refuse(key, 'a list cannot be a key')
       const remedy = name === '<<' ? '; to merge several mappings, write <<: [*first, *second]' : ''
       if (own.has(name) && !this.#isLastKeyKept) this.#refuse(key, `invalid YAML: Map keys must be unique${remedy}`)
       own.add(name)

@@ -101,7 +101,7 @@ function checkBootstrap(checks: CheckList, { bootstrap, clusterId }: SourceSurve
     const messages = failed.map(({ error }) => error.message).join('; ')
     // A listener that expects TLS or SASL disconnects other clients without an error response.
     const mayBeSecured =
-      at === 'TCP' && securityProtocol !== 'SASL_SSL' && messages.includes('the broker closed the connection')
+      at === 'TCP' && securityProtocol !== 'SASL_SSL' && failed.some(({ error }) => error.isDisconnect)
     const reason = mayBeSecured
       ? `${messages}; the listener may not accept security.protocol=${securityProtocol}`
       : messages
