@@ -33,8 +33,8 @@ const EVENTS: Record<MirrorTopicEvent, string> = {
 
 const OUTCOMES: Record<Exclude<Outcome['kind'], 'to'>, { readonly cell: string; readonly meaning: string }> = {
   same: { cell: 'same', meaning: 'accepted without effect' },
-  hold: { cell: 'held', meaning: 'sets the flag `held` and keeps the state' },
-  unhold: { cell: 'continues', meaning: 'clears the flag `held` and keeps the state' },
+  suspend: { cell: 'held', meaning: 'sets the flag `held` and keeps the state' },
+  continue: { cell: 'continues', meaning: 'clears the flag `held` and keeps the state' },
   'active-or-paused': { cell: 'ACTIVE or PAUSED', meaning: 'PAUSED if the original action requested it' },
   'as-before': { cell: 'previous state', meaning: 'STOPPED if the topic was a mirror before, otherwise none' },
   'failed-from': {

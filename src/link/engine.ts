@@ -58,7 +58,7 @@ import { type OperationContext, recording, requireLink } from './runtime/operati
 import { ThrottledCreations } from './runtime/throttled-creations.ts'
 import { keyIdToRecord, missingKeyWarning, requiringClusterKey } from './state/cluster-key.ts'
 import { Coordinatorship } from './state/coordinatorship.ts'
-import { topicHolds } from './state/cut-holds.ts'
+import { visibleEndsOf } from './state/cut-visibility.ts'
 import { DesiredState } from './state/desired-state.ts'
 import { KeyedQueues } from './state/keyed-queues.ts'
 import { LinkChanges } from './state/link-changes.ts'
@@ -145,7 +145,7 @@ export class Engine implements api.LinkEngine {
       openSchemaSync: options.openSchemaSync,
       incidents: new IncidentCounts(),
       chains: new KnownChains(),
-      heldTopicIds: new Set(),
+      frozenTopicIds: new Set(),
       linkDeletions: new Map(),
       throttledCreations: new ThrottledCreations(clock, logger.child({ component: 'link' })),
       logger: logger.child({ component: 'link' }),
@@ -390,7 +390,7 @@ export class Engine implements api.LinkEngine {
   }
 
   #holdBack(): void {
-    this.#options.destination.holdBack?.set(topicHolds(this.#desired))
+    this.#options.destination.holdBack?.set(visibleEndsOf(this.#desired))
   }
 
   #began(): void {

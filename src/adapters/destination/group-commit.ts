@@ -32,7 +32,7 @@ export async function commitWithoutMember(
       message: `group '${groupId}' has a different type on this cluster (${errorName(refused)})`,
     }
   const topic = offsets[codes.indexOf(refused)]?.topic
-  return { kind: 'failed', message: refusalText(refused, { groupId, topic }) }
+  return { kind: 'failed', errorCode: refused, message: refusalText(refused, { groupId, topic }) }
 }
 
 /**

@@ -105,10 +105,10 @@ export interface PartitionOutline {
   readonly sourceLogStart: number
 }
 
-/** Suspends the fetching of one mirror. A release names the id, so that it cannot end another hold. */
-export interface FetchingHold {
+/** Freezes the fetching of one mirror. A release names the id, so that it cannot end another freeze. */
+export interface FetchFreeze {
   readonly id: string
-  /** The hold expires after this time, so that a lost coordinator cannot suspend a mirror indefinitely. */
+  /** The freeze expires after this time, so that a lost coordinator cannot stall a mirror indefinitely. */
   readonly leaseMs: number
 }
 
@@ -119,10 +119,10 @@ export interface NodeEngine {
    * mirror. Rejects if that state says that the mirror must be fetched.
    */
   stopFetching(mirror: MirrorRef, position: number): Promise<readonly PartitionReport[]>
-  /** Once this resolves, the node fetches nothing of the mirror until the hold ends. */
-  holdFetching(mirror: MirrorRef, position: number, hold: FetchingHold): Promise<readonly PartitionReport[]>
-  /** Takes effect once the node has replayed the state up to `position`, and not at all if that hold has ended. */
-  releaseFetching(mirror: MirrorRef, holdId: string, position?: number): Promise<void>
+  /** Once this resolves, the node fetches nothing of the mirror until the freeze ends. */
+  freezeFetching(mirror: MirrorRef, position: number, freeze: FetchFreeze): Promise<readonly PartitionReport[]>
+  /** Takes effect once the node has replayed the state up to `position`, and not at all if that freeze has ended. */
+  unfreezeFetching(mirror: MirrorRef, freezeId: string, position?: number): Promise<void>
   /** Resolves once the node has replayed the state up to `position`, and has no forwarded write in flight. */
   drainForwarding(mirror: MirrorRef, position: number): Promise<void>
   /** The reports of all partitions that the node mirrors. Those of the given topics include their recent writers. */

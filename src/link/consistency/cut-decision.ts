@@ -2,7 +2,7 @@
 import { mapAll } from '../../core/async/bounded-work.ts'
 import { sleep } from '../../core/async/clock.ts'
 import type { ReadableLog } from '../ports/index.ts'
-import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, topicInCut } from '../state/cut-visibility.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import { phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'

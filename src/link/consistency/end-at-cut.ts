@@ -5,11 +5,12 @@
 import { dirname } from 'node:path'
 import { mapAll, mapBounded } from '../../core/async/bounded-work.ts'
 import { listed } from '../../core/listed.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import { countRecords, exportTail } from '../mirror/partition/divergent-tail.ts'
 import type { GroupOffset, TransactionId } from '../ports/index.ts'
-import { cutOfMirror, topicInCut } from '../state/cut-holds.ts'
+import { cutOfMirror, topicInCut } from '../state/cut-visibility.ts'
 import type { MirrorId } from '../state/mirror-changes.ts'
 import type { CutEnding, CutRecord, CutTopic } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -150,7 +151,7 @@ async function setGroup(
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
   const outcome = await admin().commitGroupOffsets(group, writes)
   if (outcome.kind !== 'failed') return outcome.kind === 'committed' ? undefined : refusal
-  const remedy = outcome.message.includes('COORDINATOR_NOT_AVAILABLE') ? `. ${OFFSETS_REMEDY}` : ''
+  const remedy = outcome.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? `. ${OFFSETS_REMEDY}` : ''
   throw new Error(`the group ${JSON.stringify(group)} cannot be set: ${outcome.message}${remedy}`)
 }
 

@@ -8,7 +8,7 @@ import {
   setsOf,
   unsyncedGroupProblem,
 } from '../config/consistency-configs.ts'
-import { topicInCut } from '../state/cut-holds.ts'
+import { topicInCut } from '../state/cut-visibility.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import { canBeCut } from '../state/records/mirror-phase.ts'

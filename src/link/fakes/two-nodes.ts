@@ -166,8 +166,8 @@ export class TwoNodes {
       }
       return {
         stopFetching: (...of) => call('stop', service => service.stopFetching(...of)),
-        holdFetching: (...of) => call('hold', service => service.holdFetching(...of)),
-        releaseFetching: (...of) => call('release', service => service.releaseFetching(...of)),
+        freezeFetching: (...of) => call('hold', service => service.freezeFetching(...of)),
+        unfreezeFetching: (...of) => call('release', service => service.unfreezeFetching(...of)),
         drainForwarding: (...of) => call('drain', service => service.drainForwarding(...of)),
         outlines: (...of) => call('outlines', service => service.outlines(...of)),
         reports: withWriters => call('reports', service => service.reports(withWriters)),

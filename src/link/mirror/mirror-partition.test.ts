@@ -38,7 +38,7 @@ function lagging(stored: readonly (typeof OLD)[]) {
     owner: {
       failed: async (_: number, { error }: { error: string }) => void failures.push(error),
       incident: async () => {},
-      onHeld: () => {},
+      onDelayed: () => {},
     },
     settings: () => ({ truncationPolicy: 'fail' }),
     clock: new ManualClock(),

@@ -18,7 +18,7 @@ import {
   SourceError,
   type TransientFetchError,
 } from '../ports/index.ts'
-import type { HeldRange } from '../state/cut-holds.ts'
+import type { CutRange } from '../state/cut-visibility.ts'
 import type { IncidentKind } from '../state/records/mirror-history.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
 import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
@@ -50,7 +50,7 @@ export interface PartitionOwner {
   /** The source responded to a fetch of this partition. */
   onResponse(partition: number): void
   /** An append has failed for a reason that may pass, and will be repeated. */
-  onHeld(partition: number, error: string): void
+  onDelayed(partition: number, error: string): void
   /** Counted and kept in the history. Resolves when that is durable; rejects if it cannot be. */
   incident(kind: IncidentKind, message: string): Promise<void>
 }
@@ -74,7 +74,7 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly metrics: PartitionMetrics
   readonly transactionalIds: TransactionalIds
   readonly trail: LogStartTrail
-  readonly inCut?: () => HeldRange | undefined
+  readonly inCut?: () => CutRange | undefined
   readonly gate: ProgressGate
   readonly owner: PartitionOwner
   /** True if the mirror deletes what the source has deleted. */
@@ -146,7 +146,7 @@ export class MirrorPartition implements FetchSink {
     try {
       await ledger.confirm()
     } catch (error) {
-      return this.#held(error)
+      return this.#delayed(error)
     }
     const isCurrent = ledger.lastEpoch(state.logEndOffset) === response.requestedEpoch
     return isCurrent ? this.#truncated(divergence.reason) : { retryAfterMs: this.#backoff.nextMs() }
@@ -161,7 +161,7 @@ export class MirrorPartition implements FetchSink {
     try {
       divergence = await tailDivergence(copies)
     } catch (error) {
-      if (!(error instanceof SourceError)) return this.#held(error)
+      if (!(error instanceof SourceError)) return this.#delayed(error)
       const message = `the last batch cannot be compared with the source: ${error.message}`
       if (error.failure === 'authorization') {
         if ((await this.onTransientError({ kind: 'authorization', message })) === 'stop') return 'stop'
@@ -246,7 +246,7 @@ export class MirrorPartition implements FetchSink {
       this.#fetchFrom = 0
       return 'continue'
     } catch (error) {
-      return this.#held(error)
+      return this.#delayed(error)
     }
   }
 
@@ -320,7 +320,7 @@ export class MirrorPartition implements FetchSink {
       await this.#options.log.reclaim()
       return undefined
     } catch (error) {
-      return this.#held(error)
+      return this.#delayed(error)
     }
   }
 
@@ -404,7 +404,7 @@ export class MirrorPartition implements FetchSink {
     this.#gaps.reset()
     if (error instanceof FatalAppend)
       return this.#failed({ error: error.isForeignWrite ? 'FOREIGN_WRITE' : 'UNKNOWN', reason: error.message })
-    if (!(error instanceof NoRoomForMarkers)) return this.#held(error)
+    if (!(error instanceof NoRoomForMarkers)) return this.#delayed(error)
     const { message, firstOffset } = error
     const { logStartOffset, logEndOffset } = this.#options.log.state()
     if (firstOffset < logStartOffset || !this.#options.truncate)
@@ -421,7 +421,7 @@ export class MirrorPartition implements FetchSink {
       this.#fetchFrom = 0
       return 'continue'
     } catch (failure) {
-      return this.#held(failure)
+      return this.#delayed(failure)
     }
   }
 
@@ -450,7 +450,7 @@ export class MirrorPartition implements FetchSink {
       if (done) logger.warn(done.truncated, { partition: metrics.partition })
       return 'continue'
     } catch (error) {
-      return this.#held(error)
+      return this.#delayed(error)
     }
   }
 
@@ -496,12 +496,12 @@ export class MirrorPartition implements FetchSink {
   }
 
   /** Backs off after an error that may pass, such as one of the disk, the state log or the leadership. */
-  #held(error: unknown): SinkDecision {
+  #delayed(error: unknown): SinkDecision {
     const { metrics, owner } = this.#options
     const limitMs = error instanceof DeferredAppend ? error.retryWithinMs : Number.POSITIVE_INFINITY
     const retryAfterMs = Math.min(this.#backoff.nextMs(), limitMs)
     metrics.transientError = `waiting to append: ${messageOf(error)}`
-    owner.onHeld(metrics.partition, messageOf(error))
+    owner.onDelayed(metrics.partition, messageOf(error))
     return { retryAfterMs }
   }
 }

@@ -9,7 +9,7 @@ import type { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
 import { isForwardedBy } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
 import type { Destination, MirrorLog, SourceCluster } from '../ports/index.ts'
-import { type HeldRange, heldRanges } from '../state/cut-holds.ts'
+import { type CutRange, cutRanges } from '../state/cut-visibility.ts'
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorTopicConfigs } from '../state/mirror-topic-configs.ts'
@@ -32,7 +32,7 @@ import { PartitionWatch } from './partition/partition-watch.ts'
 import { ProgressGate } from './partition/progress-gate.ts'
 import { sourceTimestampAt } from './partition/source-timestamp.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
-import type { RecoveryHolds } from './recovery-holds.ts'
+import type { RecoveryLimits } from './recovery-limits.ts'
 import { TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {
@@ -45,10 +45,10 @@ export interface MirrorTopicOptions {
   readonly changes: MirrorChanges
   readonly incidents: IncidentCounts
   readonly audits: AuditQueue
-  readonly holds: RecoveryHolds
+  readonly recoveryLimits: RecoveryLimits
   readonly transactionalIds: TransactionalIds
   /** For appends that wait. All partitions of a node do while it has no lease. */
-  readonly heldAppends: LimitedWarning
+  readonly delayedAppends: LimitedWarning
   readonly suspensions: Suspensions
   readonly settings: () => MirrorSettings
   /** How long a partition may make no progress before the watchdog checks its source. */
@@ -77,7 +77,7 @@ export class MirrorTopic {
   promotion: PromotionStatus | undefined
   /** As PartitionSync saw it last, on the link coordinator. */
   sourcePartitions: number | undefined
-  readonly #heldRange: (partition: number) => HeldRange | undefined
+  readonly #cutRange: (partition: number) => CutRange | undefined
   readonly #options: MirrorTopicOptions
   readonly #partitions: MirroredPartition[] = []
   readonly #metrics: PartitionMetrics[] = []
@@ -90,7 +90,7 @@ export class MirrorTopic {
     this.#options = options
     const { linkId, mirrorTopic, topicId, stateEpoch } = options.record
     this.id = { linkId, mirrorTopic, topicId }
-    this.#heldRange = heldRanges(options.desired, this.id)
+    this.#cutRange = cutRanges(options.desired, this.id)
     this.topicId = topicId
     this.#stateEpoch = stateEpoch
     this.#partitionLogger = options.logger.child({ topic: mirrorTopic })
@@ -213,14 +213,14 @@ export class MirrorTopic {
   }
 
   #sink(metrics: PartitionMetrics, log: MirrorLog, signal: AbortSignal): MirrorPartition {
-    const { record, desired, destination, journal, holds, settings, clock, random } = this.#options
+    const { record, desired, destination, journal, recoveryLimits, settings, clock, random } = this.#options
     const { topicId, sourceClusterId, sourceTopicId } = record
     const { partition } = metrics
     const key = { topicId, partition, sourceClusterId }
     const { isolation, tracksLeaderEpochs, truncate } = destination.appender
     const ledger = new EpochLedger(key, { desired, journal, recordsLed: tracksLeaderEpochs })
     const owner = this.#owner(signal)
-    const inCut = () => this.#heldRange(partition)
+    const inCut = () => this.#cutRange(partition)
     return new MirrorPartition({
       sourceTopicId,
       log,
@@ -233,12 +233,12 @@ export class MirrorTopic {
       metrics,
       transactionalIds: this.#options.transactionalIds,
       trail: new LogStartTrail(
-        () => holds.neededRecords(record, partition),
+        () => recoveryLimits.neededRecords(record, partition),
         clock,
         () => inCut()?.start,
       ),
       inCut,
-      gate: new ProgressGate(() => holds.progressLimit(record, partition)),
+      gate: new ProgressGate(() => recoveryLimits.progressLimit(record, partition)),
       owner,
       settings,
       followsLogStart: () =>
@@ -280,8 +280,8 @@ export class MirrorTopic {
         return 'stop'
       },
       onResponse: partition => this.#transientErrors.onResponse(partition),
-      onHeld: (partition, error) => {
-        if (!signal.aborted) this.#options.heldAppends.log({ topic: this.id.mirrorTopic, partition, error })
+      onDelayed: (partition, error) => {
+        if (!signal.aborted) this.#options.delayedAppends.log({ topic: this.id.mirrorTopic, partition, error })
       },
       incident: (kind, message) => this.#incident(kind, message),
     }

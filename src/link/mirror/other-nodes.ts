@@ -1,5 +1,5 @@
 /**
- * Lets the link coordinator stop or hold fetching on other nodes, and keeps their reports. It does nothing in a cluster
+ * Lets the link coordinator stop or freeze fetching on other nodes, and keeps their reports. It does nothing in a cluster
  * without other nodes.
  */
 
@@ -14,10 +14,10 @@ export interface OtherNodesOptions extends NodeReportsOptions {
   readonly position: () => number
 }
 
-/** A node ends a hold by itself after this time. It must exceed `DECIDED_MS` plus the time of a durable write. */
+/** A node ends a freeze by itself after this time. It must exceed `DECIDED_MS` plus the time of a durable write. */
 const LEASE_MS = 60_000
 /**
- * The coordinator must begin to write its decision within this time, or the holds could expire before it is durable.
+ * The coordinator must begin to write its decision within this time, or the freezes could expire before it is durable.
  */
 const DECIDED_MS = 20_000
 const OUTLINES_MS = 3000
@@ -43,7 +43,7 @@ export class OtherNodes {
   }
 
   /** Once this resolves, no other node fetches the mirror until `release` is called or the lease expires. */
-  async holdFetching(mirror: MirrorRef): Promise<HeldNodes> {
+  async freezeFetching(mirror: MirrorRef): Promise<FrozenNodes> {
     const { nodes, position, clock } = this.#options
     const leaders = nodes?.leading(mirror.topicId) ?? []
     const id = randomUuid()
@@ -53,12 +53,12 @@ export class OtherNodes {
       for (const node of leaders)
         nodes
           ?.engine(node)
-          .releaseFetching(mirror, id, position())
+          .unfreezeFetching(mirror, id, position())
           .catch(() => {})
     }
     try {
-      const hold = { id, leaseMs: LEASE_MS }
-      if (nodes) await this.#call(leaders, node => nodes.engine(node).holdFetching(mirror, position(), hold))
+      const freeze = { id, leaseMs: LEASE_MS }
+      if (nodes) await this.#call(leaders, node => nodes.engine(node).freezeFetching(mirror, position(), freeze))
     } catch (error) {
       release()
       throw error
@@ -115,8 +115,8 @@ export class OtherNodes {
   }
 }
 
-export interface HeldNodes {
+export interface FrozenNodes {
   readonly release: () => void
-  /** True while enough of the lease remains to write a decision that relies on the hold. */
+  /** True while enough of the lease remains to write a decision that relies on the freeze. */
   readonly lasts: () => boolean
 }

@@ -74,7 +74,7 @@ export type GroupCommit =
   | { readonly kind: 'in-use' }
   /** A group of another type has the name. */
   | { readonly kind: 'other-type'; readonly message: string }
-  | { readonly kind: 'failed'; readonly message: string }
+  | { readonly kind: 'failed'; readonly message: string; readonly errorCode?: number }
 
 export interface SourceGroups {
   /** The groups of all coordinators that respond. */

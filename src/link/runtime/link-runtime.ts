@@ -14,13 +14,13 @@ import { AuditQueue } from '../mirror/gaps/audit-queue.ts'
 import type { MirrorSettings } from '../mirror/mirror-partition.ts'
 import { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { TransactionalIds } from '../mirror/partition/transactional-ids.ts'
-import { RecoveryHolds } from '../mirror/recovery-holds.ts'
+import { RecoveryLimits } from '../mirror/recovery-limits.ts'
 import { type SourceCluster, SourceError, type SourceProbe } from '../ports/index.ts'
 import { PrimarySides } from '../remote/status/primary-sides.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { createsMirrors, type SharedSelection, sharedSelection } from '../remote/topics/shared-selection.ts'
-import { hasEndedCut } from '../state/cut-holds.ts'
+import { hasEndedCut } from '../state/cut-visibility.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
 import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
 import { isFetched } from '../state/records/mirror-phase.ts'
@@ -56,7 +56,7 @@ export class LinkRuntime {
   readonly #onChange: () => void
   readonly #queue = new SerialQueue()
   readonly #audits = new AuditQueue()
-  readonly #heldAppends: LimitedWarning
+  readonly #delayedAppends: LimitedWarning
   readonly #suspensions: Suspensions
   readonly #mirrors = new Map<string, MirrorTopic>()
   #link: LinkRecord
@@ -66,10 +66,10 @@ export class LinkRuntime {
   #probe: LinkProbe | undefined
   #tasks: readonly SyncTask[] = []
   /** Mirrors that are not fetched while a promote checks them. */
-  readonly #withheld = new Set<string>()
+  readonly #frozen = new Set<string>()
   /** Survives reconnects. */
   readonly groupStates: GroupSyncStates
-  readonly #holds: RecoveryHolds
+  readonly #recoveryLimits: RecoveryLimits
   /** By topic id, why the last attempt to complete a promote or failover failed. */
   readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
@@ -94,7 +94,7 @@ export class LinkRuntime {
     this.linkId = link.linkId
     this.#parts = { ...parts, logger: parts.logger.child({ link: link.name }) }
     this.#onChange = onChange
-    this.#heldAppends = new LimitedWarning(
+    this.#delayedAppends = new LimitedWarning(
       'a mirror partition cannot append',
       { lines: 5, windowMs: 10_000 },
       this.#parts,
@@ -112,7 +112,7 @@ export class LinkRuntime {
         },
       }),
     )
-    this.#holds = new RecoveryHolds(parts.desired, link.linkId, () => this.#configs)
+    this.#recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock)
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
@@ -204,12 +204,12 @@ export class LinkRuntime {
    * Stops fetching this mirror on this node until the returned function is called. It bypasses the queue: a queued
    * disconnect waits for the calling task, so queueing would deadlock.
    */
-  async holdFetching(mirrorTopic: string): Promise<() => void> {
+  async freezeFetching(mirrorTopic: string): Promise<() => void> {
     const release = () => {
-      this.#withheld.delete(mirrorTopic)
+      this.#frozen.delete(mirrorTopic)
       this.#onChange()
     }
-    this.#withheld.add(mirrorTopic)
+    this.#frozen.add(mirrorTopic)
     try {
       await this.#mirrors.get(mirrorTopic)?.stop()
     } catch (error) {
@@ -332,7 +332,7 @@ export class LinkRuntime {
       },
       mirror: mirrorTopic => this.#mirrors.get(mirrorTopic),
       task: name => this.task(name),
-      holdFetching: mirrorTopic => this.holdFetching(mirrorTopic),
+      freezeFetching: mirrorTopic => this.freezeFetching(mirrorTopic),
     }
   }
 
@@ -370,8 +370,8 @@ export class LinkRuntime {
   }
 
   #shouldFetch(record: MirrorRecord): boolean {
-    if (!isFetched(record) || this.#withheld.has(record.mirrorTopic)) return false
-    if (this.#parts.heldTopicIds.has(record.topicId) || hasEndedCut(this.#parts.desired, record)) return false
+    if (!isFetched(record) || this.#frozen.has(record.mirrorTopic)) return false
+    if (this.#parts.frozenTopicIds.has(record.topicId) || hasEndedCut(this.#parts.desired, record)) return false
     if (this.#configs.must('cluster.link.paused')) return false
     // The bootstrap servers belong to a different cluster. Fetching would append its records to the mirror.
     return this.health.failure !== 'cluster-id'
@@ -387,8 +387,8 @@ export class LinkRuntime {
       transactionalIds,
       stallMs,
       audits: this.#audits,
-      holds: this.#holds,
-      heldAppends: this.#heldAppends,
+      recoveryLimits: this.#recoveryLimits,
+      delayedAppends: this.#delayedAppends,
       suspensions: this.#suspensions,
       settings: () => this.#mirrorSettings,
     })

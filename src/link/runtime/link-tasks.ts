@@ -76,7 +76,7 @@ export interface TaskedLink {
   mirror(mirrorTopic: string): MirrorTopic | undefined
   task(name: TaskName): SyncTask | undefined
   /** Stops fetching this mirror until the returned function is called. */
-  holdFetching(mirrorTopic: string): Promise<() => void>
+  freezeFetching(mirrorTopic: string): Promise<() => void>
 }
 
 /** How often the Promotion task runs while a promote is pending, and otherwise. */

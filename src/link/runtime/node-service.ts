@@ -1,11 +1,11 @@
 /**
- * Serves calls from a link coordinator on another node: stops or holds fetching on this node, and reports its
+ * Serves calls from a link coordinator on another node: stops or freezes fetching on this node, and reports its
  * partitions.
  */
 import type { Timer } from '../../core/async/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type {
-  FetchingHold,
+  FetchFreeze,
   MirrorRef,
   NodeEngine,
   OutlineRequest,
@@ -16,33 +16,33 @@ import type { StateLog } from '../ports/index.ts'
 import { isFenced, isStopping } from '../state/records/mirror-phase.ts'
 import type { OperationContext } from './operation-context.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile' | 'heldTopicIds'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'reconcile' | 'frozenTopicIds'>
 
 export interface NodeServiceOptions {
   readonly context: Context
   readonly leadership: StateLog['leadership']
 }
 
-interface Held {
-  readonly holdId: string
+interface Frozen {
+  readonly freezeId: string
   readonly timer: Timer
 }
 
 /** Callers must be authorized before they reach this service. */
 export class NodeService implements NodeEngine {
   readonly #options: NodeServiceOptions
-  readonly #held = new Map<Uuid, Held>()
+  readonly #frozen = new Map<Uuid, Frozen>()
   readonly #unsubscribe: (() => void) | undefined
-  /** How often all holds were ended. A hold that is in flight at that moment must not take effect. */
+  /** How often all freezes were ended. A freeze that is in flight at that moment must not take effect. */
   #generation = 0
 
   constructor(options: NodeServiceOptions) {
     this.#options = options
-    // A hold ends with the term of the coordinator that requested it. Any stop that it decided is in the link state.
+    // A freeze ends with the term of the coordinator that requested it. Any stop that it decided is in the link state.
     this.#unsubscribe = options.leadership?.onChanged(() => this.#releaseAll())
   }
 
-  /** Ends all holds. */
+  /** Ends all freezes. */
   stop(): void {
     this.#unsubscribe?.()
     this.#releaseAll()
@@ -60,34 +60,34 @@ export class NodeService implements NodeEngine {
     return this.#reportsOf(mirror)
   }
 
-  async holdFetching(
+  async freezeFetching(
     mirror: MirrorRef,
     position: number,
-    { id, leaseMs }: FetchingHold,
+    { id, leaseMs }: FetchFreeze,
   ): Promise<readonly PartitionReport[]> {
     const { context } = this.#options
     const generation = this.#generation
     const assertSameCoordinator = () => {
       if (generation !== this.#generation)
-        throw new Error(`the link coordinator changed, or this node stopped, before '${mirror.mirrorTopic}' was held`)
+        throw new Error(`the link coordinator changed, or this node stopped, before '${mirror.mirrorTopic}' was frozen`)
     }
     // This node may have become a leader after the coordinator drained the others.
     await this.drainForwarding(mirror, position)
     assertSameCoordinator()
-    this.#held.get(mirror.topicId)?.timer.cancel()
+    this.#frozen.get(mirror.topicId)?.timer.cancel()
     const timer = context.clock.after(leaseMs, () => this.#release(mirror.topicId, id))
-    this.#held.set(mirror.topicId, { holdId: id, timer })
-    // The hold belongs to the node, so that it also binds a link that starts or restarts later.
-    context.heldTopicIds.add(mirror.topicId)
+    this.#frozen.set(mirror.topicId, { freezeId: id, timer })
+    // The freeze belongs to the node, so that it also binds a link that starts or restarts later.
+    context.frozenTopicIds.add(mirror.topicId)
     await context.runtime(mirror.linkId)?.stopFetching(mirror.mirrorTopic)
     assertSameCoordinator()
     return this.#reportsOf(mirror)
   }
 
-  async releaseFetching({ topicId }: MirrorRef, holdId: string, position = 0): Promise<void> {
+  async unfreezeFetching({ topicId }: MirrorRef, freezeId: string, position = 0): Promise<void> {
     // A node that has not replayed the decision would fetch on, and the promote could end inside a new transaction.
     await this.#options.leadership?.reached(position)
-    this.#release(topicId, holdId)
+    this.#release(topicId, freezeId)
   }
 
   async drainForwarding({ linkId, mirrorTopic }: MirrorRef, position: number): Promise<void> {
@@ -113,18 +113,18 @@ export class NodeService implements NodeEngine {
     return (await this.#options.context.runtime(linkId)?.sets.outlines.collect(requests)) ?? []
   }
 
-  #release(topicId: Uuid, holdId: string): void {
-    const held = this.#held.get(topicId)
-    if (held?.holdId !== holdId) return
-    held.timer.cancel()
-    this.#held.delete(topicId)
-    this.#options.context.heldTopicIds.delete(topicId)
+  #release(topicId: Uuid, freezeId: string): void {
+    const frozen = this.#frozen.get(topicId)
+    if (frozen?.freezeId !== freezeId) return
+    frozen.timer.cancel()
+    this.#frozen.delete(topicId)
+    this.#options.context.frozenTopicIds.delete(topicId)
     void this.#options.context.reconcile()
   }
 
   #releaseAll(): void {
     this.#generation++
-    for (const [topicId, { holdId }] of this.#held) this.#release(topicId, holdId)
+    for (const [topicId, { freezeId }] of this.#frozen) this.#release(topicId, freezeId)
   }
 
   #reportsOf({ linkId, mirrorTopic, topicId }: MirrorRef, withWriters = false): PartitionReport[] {

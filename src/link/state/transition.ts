@@ -39,9 +39,9 @@ export function transition(record: MirrorRecord, detail: TransitionDetail): Mirr
       throw linkError('MIRROR_ALREADY_STOPPED', { topic: record.mirrorTopic, link: detail.linkName })
     case 'same':
       return record
-    case 'hold':
+    case 'suspend':
       return { ...record, held: true, reason: detail.reason }
-    case 'unhold':
+    case 'continue':
       return { ...record, held: false, reason: undefined }
     case 'to':
       return entered(record, outcome.state, detail)

@@ -53,7 +53,7 @@ export interface EngineParts {
   /** The other nodes of this cluster, each of which mirrors the partitions that it leads. */
   readonly nodes: OtherNodes
   /** The mirror topics that this node must not fetch, because a coordinator on another node holds them. */
-  readonly heldTopicIds: Set<Uuid>
+  readonly frozenTopicIds: Set<Uuid>
   /** The Produce requests that this node forwards. See `Forwarder`. */
   readonly forwarding: { drain(topicId: Uuid): Promise<void> }
   /** True if this node is the link coordinator. Other nodes only mirror the partitions that they lead. */

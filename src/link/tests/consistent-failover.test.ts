@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { decodeControlRecord } from '../../kafka/protocol/batches/control-batch.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
@@ -143,7 +144,8 @@ test('a failover that cannot commit offsets is foreseen, names the remedy, and t
   const replication = { replicasOf: () => ({ brokers, nodes: [] }), brokersEnd() {}, commitBlocker() {} }
   const [open, commit] = [cluster.destination.bind(cluster), cluster.commit]
   cluster.destination = process => ({ ...open(process), replication }) as never
-  cluster.commit = () => ({ kind: 'failed', message: 'COORDINATOR_NOT_AVAILABLE' }) as never
+  cluster.commit = () =>
+    ({ kind: 'failed', errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, message: 'no coordinator' }) as never
   for (const { logs } of cluster.topics.values()) for (const log of logs) log.flushedOffset = log.logEndOffset
   cluster.addTopic('__consumer_offsets', 1)
   await fixture.start()

@@ -2,7 +2,7 @@
 import type { FinishRequest, FinishResult } from '../../adapters/destination/client/stop/finish-calls.ts'
 import type { LogRequest, LogResult } from '../../adapters/destination/joined/node-log-calls.ts'
 import type {
-  FetchingHold,
+  FetchFreeze,
   MirrorRef,
   NodeEngine,
   OutlineRequest,
@@ -16,7 +16,7 @@ export interface CallBodies {
     readonly answer: readonly PartitionReport[]
   }
   readonly 'hold-fetching': {
-    readonly asked: { readonly mirror: MirrorRef; readonly position: number; readonly hold: FetchingHold }
+    readonly asked: { readonly mirror: MirrorRef; readonly position: number; readonly hold: FetchFreeze }
     readonly answer: readonly PartitionReport[]
   }
   readonly 'release-fetching': {

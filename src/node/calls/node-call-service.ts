@@ -32,9 +32,9 @@ export class NodeCallService implements NodeCallHandler {
     this.#terms = terms
     this.#handlers = {
       'stop-fetching': ({ mirror, position }) => engine.stopFetching(mirror, position),
-      'hold-fetching': ({ mirror, position, hold }) => engine.holdFetching(mirror, position, hold),
+      'hold-fetching': ({ mirror, position, hold }) => engine.freezeFetching(mirror, position, hold),
       'release-fetching': async ({ mirror, holdId, position }) => {
-        await engine.releaseFetching(mirror, holdId, position)
+        await engine.unfreezeFetching(mirror, holdId, position)
         return null
       },
       'drain-forwarding': async ({ mirror, position }) => {

@@ -58,8 +58,8 @@ async function fixture(
     }
   const engine: NodeEngine = {
     stopFetching: noted('stop', [report]),
-    holdFetching: noted('hold', []),
-    releaseFetching: noted('release', undefined),
+    freezeFetching: noted('hold', []),
+    unfreezeFetching: noted('release', undefined),
     drainForwarding: noted('drain', undefined),
     outlines: noted('outlines', []),
     reports: () => Promise.reject(new Error('the disk is gone')),
@@ -144,8 +144,8 @@ test('every call arrives as it was made, and so does its answer', async t => {
   const engine = calls.engine(1002)
   deepStrictEqual(await engine.stopFetching(mirror, 9), [report])
   const hold = { id: 'h', leaseMs: 5 }
-  deepStrictEqual(await engine.holdFetching(mirror, 10, hold), [])
-  await engine.releaseFetching(mirror, 'h', 12)
+  deepStrictEqual(await engine.freezeFetching(mirror, 10, hold), [])
+  await engine.unfreezeFetching(mirror, 'h', 12)
   await engine.drainForwarding(mirror, 11)
   const request: LogRequest = { topicId: mirror.topicId, partition: 1, leaderEpoch: 3, operation: { kind: 'flush' } }
   deepStrictEqual(await calls.logs(1002, [request]), [{ kind: 'conflict', message: 'moved' }])
@@ -161,7 +161,7 @@ test('every call arrives as it was made, and so does its answer', async t => {
 for (const isOld of [false, true])
   test(`concurrent calls ${isOld ? 'are sent singly to a node without batches' : 'share one request'}`, async t => {
     const { calls, asked, requests } = await fixture(t, { isOld })
-    await Promise.all(Array.from({ length: 20 }, () => calls.engine(1002).releaseFetching(mirror, 'h')))
+    await Promise.all(Array.from({ length: 20 }, () => calls.engine(1002).unfreezeFetching(mirror, 'h')))
     strictEqual(asked.length, 20)
     strictEqual(requests.length, isOld ? 21 : 1)
   })

@@ -14,7 +14,7 @@ import { fetchFailureOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import {
   type ClusterNodes,
-  type FetchingHold,
+  type FetchFreeze,
   type MirrorRef,
   type NodeEngine,
   NodeUnreachable,
@@ -73,9 +73,9 @@ export class NodeCalls implements ClusterNodes {
     return {
       stopFetching: (mirror: MirrorRef, position: number) =>
         this.#callBatched(nodeId, 'stop-fetching', { mirror, position }),
-      holdFetching: (mirror: MirrorRef, position: number, hold: FetchingHold) =>
+      freezeFetching: (mirror: MirrorRef, position: number, hold: FetchFreeze) =>
         this.#callBatched(nodeId, 'hold-fetching', { mirror, position, hold }),
-      releaseFetching: async (mirror: MirrorRef, holdId: string, position = 0) => {
+      unfreezeFetching: async (mirror: MirrorRef, holdId: string, position = 0) => {
         await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId, position })
       },
       drainForwarding: async (mirror: MirrorRef, position: number) => {

@@ -139,8 +139,8 @@ export class SimulatedNode implements LogReader {
     }
     const engine: NodeEngine = {
       stopFetching: (...given) => call(service => service.stopFetching(...given)),
-      holdFetching: (...given) => call(service => service.holdFetching(...given)),
-      releaseFetching: (...given) => call(service => service.releaseFetching(...given)),
+      freezeFetching: (...given) => call(service => service.freezeFetching(...given)),
+      unfreezeFetching: (...given) => call(service => service.unfreezeFetching(...given)),
       drainForwarding: (...given) => call(service => service.drainForwarding(...given)),
       outlines: (...given) => call(service => service.outlines(...given)),
       reports: () => call(service => service.reports()),

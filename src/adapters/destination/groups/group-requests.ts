@@ -87,7 +87,9 @@ export class GroupRequests {
   /** Creates the group if it does not exist. */
   async setShareStarts(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
     const result = await this.#write(groupId, connection => setStartsAt(connection, groupId, offsets))
-    return typeof result === 'number' ? { kind: 'failed', message: refusalText(result, { groupId }) } : result
+    return typeof result === 'number'
+      ? { kind: 'failed', errorCode: result, message: refusalText(result, { groupId }) }
+      : result
   }
 
   #write<T extends object>(groupId: string, send: (connection: Connection) => Promise<T>): Promise<T | number> {

@@ -9,7 +9,7 @@ import { listed } from '../../../core/listed.ts'
 import { LAST_OFFSET_READERS } from '../../../core/vocabulary/control-batch-readers.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
-import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
+import { scanBatches } from '../../../kafka/protocol/batches/batch-scan.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { FinalLog, GroupOffset, ReadableLog } from '../../ports/index.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -99,13 +99,10 @@ function markedRanges({ desired, destination, clock }: ClampContext, mirror: Sto
 
 /** False if the range has a record, such as one of another writer. Rejects if a part of it cannot be read. */
 async function hasOnlyMarkers(log: ReadableLog, range: { from: number; to: number }): Promise<boolean> {
-  for (let offset = range.from; offset < range.to; ) {
-    const batches = [...batchesIn(await log.readBatches({ offset, maxBytes: READ_BYTES }))]
-    const lastOffset = batches.at(-1)?.lastOffset ?? -1
-    if (lastOffset < offset) throw new Error(`offset ${offset} cannot be read`)
-    if (batches.some(batch => !isControl(batch) && batch.recordCount > 0)) return false
-    offset = lastOffset + 1
-  }
+  const read = (offset: number): Promise<Buffer> => log.readBatches({ offset, maxBytes: READ_BYTES })
+  const emptyRead = (offset: number): Error => new Error(`offset ${offset} cannot be read`)
+  for await (const { header } of scanBatches({ ...range, read, emptyRead }))
+    if (!isControl(header) && header.recordCount > 0) return false
   return true
 }
 

@@ -170,6 +170,7 @@ export interface MirrorRecord {
   readonly stateEpoch: number
   readonly stateTimeMs: number
   readonly reason: string | undefined
+  /** A pause has suspended the reverse. REST has released this name. */
   readonly held: boolean
   /** The state that FAILED was entered from. */
   readonly failedFrom: MirrorState | undefined

@@ -35,7 +35,7 @@ const expected: Record<MirrorTopicState, string> = {
   none: '- - - - - - ACTIVE - PENDING_SETUP_FOR_RESTORE PENDING_MIRROR - - -',
   ACTIVE: 'PAUSED - PENDING_STOPPED - STOPPED FAILED - PENDING_SYNCHRONIZE - - none - -',
   PAUSED: 'same ACTIVE PENDING_STOPPED - STOPPED FAILED - - - - none - -',
-  PENDING_SYNCHRONIZE: 'hold unhold - PENDING_STOPPED STOPPED FAILED - - - - none ACTIVE -',
+  PENDING_SYNCHRONIZE: 'suspend continue - PENDING_STOPPED STOPPED FAILED - - - - none ACTIVE -',
   PENDING_STOPPED: '- - same STOPPED STOPPED FAILED - - - - none ACTIVE ACTIVE',
   PENDING_MIRROR: '- - - active-or-paused as-before FAILED - - PENDING_SETUP_FOR_RESTORE - none - -',
   PENDING_SETUP_FOR_RESTORE: '- - - PENDING_RESTORE as-before FAILED - - - PENDING_MIRROR none - -',

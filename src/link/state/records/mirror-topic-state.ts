@@ -32,9 +32,9 @@ export type Outcome =
   /** Accepted without effect, so that the request is idempotent. */
   | { readonly kind: 'same' }
   /** The flag `held` of the record is set; the state stays. */
-  | { readonly kind: 'hold' }
+  | { readonly kind: 'suspend' }
   /** The flag `held` is cleared; the state stays and continues. */
-  | { readonly kind: 'unhold' }
+  | { readonly kind: 'continue' }
   /** ACTIVE, or PAUSED if the action requested that. */
   | { readonly kind: 'active-or-paused' }
   /** STOPPED where the topic had been a mirror before, else none. */
@@ -70,8 +70,8 @@ export const mirrorTopicTable = {
     delete: to('none'),
   },
   PENDING_SYNCHRONIZE: {
-    pause: { kind: 'hold' },
-    resume: { kind: 'unhold' },
+    pause: { kind: 'suspend' },
+    resume: { kind: 'continue' },
     peerWithdraws: to('ACTIVE'),
     caughtUp: to('PENDING_STOPPED'),
     failover: to('STOPPED'),

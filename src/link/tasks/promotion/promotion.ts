@@ -7,7 +7,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { type Phase, Phases } from '../../../core/async/phases.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
-import type { HeldNodes } from '../../mirror/other-nodes.ts'
+import type { FrozenNodes } from '../../mirror/other-nodes.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { forwardsWhileWaiting } from '../../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -27,7 +27,7 @@ export interface PromotionParts extends Parts, FinalSyncParts {
     readonly source: SourceCluster
     readonly schemas: { readonly isEnabled: boolean }
     mirror(mirrorTopic: string): MirrorTopic | undefined
-    holdFetching(mirrorTopic: string): Promise<() => void>
+    freezeFetching(mirrorTopic: string): Promise<() => void>
   }
   /** For the mirrors of a reverse, checks that each source is still read-only and ends where its mirror does. */
   readonly confirms: (checks: readonly MirrorCheck[]) => Promise<boolean>
@@ -72,17 +72,17 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
   const errors = await phase.once(syncUnits, parts, records)
   for (const record of records) report(parts, record, { waiting: [], errors })
   if (errors.length > 0) return
-  // Hold fetching and check the source again, since it may have grown during the final syncs. Without the hold, records
+  // Freeze fetching and check the source again, since it may have grown during the final syncs. Without the freeze, records
   // could arrive between that check and the decision.
   const releases: (() => void)[] = []
-  const held: HeldNodes[] = []
+  const frozen: FrozenNodes[] = []
   try {
-    await mapAll(records, async record => releases.push(await parts.link.holdFetching(record.mirrorTopic)))
+    await mapAll(records, async record => releases.push(await parts.link.freezeFetching(record.mirrorTopic)))
     await phase.barrier()
     await mapAll(records, async record => {
-      const nodes = await parts.nodes.holdFetching(record)
+      const nodes = await parts.nodes.freezeFetching(record)
       releases.push(nodes.release)
-      held.push(nodes)
+      frozen.push(nodes)
     })
     await phase.barrier()
     const current = records.flatMap(({ linkId, mirrorTopic }) => parts.desired.mirror(linkId, mirrorTopic) ?? [])
@@ -93,7 +93,7 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
       return check
     })
     await phase.barrier()
-    const lasts = () => held.every(nodes => nodes.lasts())
+    const lasts = () => frozen.every(nodes => nodes.lasts())
     // The source may have added partitions since the final syncs. The next round creates them.
     const missing = checks.find(check => check.missing !== undefined)?.missing
     const blocker = blockedBy ?? (missing && `waiting for ${missing}`) ?? lateRecords(parts, before, checks)

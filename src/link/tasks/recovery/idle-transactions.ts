@@ -9,7 +9,7 @@ import { isControl, isTransactional } from '../../../kafka/protocol/batches/batc
 import { scanBatches } from '../../../kafka/protocol/batches/batch-scan.ts'
 import type { SourceCluster, SourceTransaction } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import type { HeldOffsets } from './held-offsets.ts'
+import type { MirroredOffsets } from './mirrored-offsets.ts'
 
 interface PendingRound {
   readonly timeMs: number
@@ -38,13 +38,13 @@ const COMMIT_MS_MAX = 60_000
 const READ_BYTES = 1 << 20
 
 export class IdleTransactions {
-  readonly #held: HeldOffsets
+  readonly #mirrored: MirroredOffsets
   readonly #clock: Clock
   readonly #scans = new WeakMap<MirrorRecord, Map<number, Scan>>()
   readonly #checkedMs = new WeakMap<MirrorRecord, number>()
 
-  constructor(held: HeldOffsets, clock: Clock) {
-    this.#held = held
+  constructor(mirrored: MirroredOffsets, clock: Clock) {
+    this.#mirrored = mirrored
     this.#clock = clock
   }
 
@@ -57,14 +57,14 @@ export class IdleTransactions {
     const nowMs = this.#clock.nowMs()
     const olderThan = (ageMs: number) => rounds.findLast(({ timeMs }) => nowMs - timeMs >= ageMs)
     const newest = olderThan(ROUND_AGE_MS_MIN)
-    const partitions = newest && this.#held.lacking(record, newest.ends)
+    const partitions = newest && this.#mirrored.lacking(record, newest.ends)
     if (!partitions?.length || nowMs - (this.#checkedMs.get(record) ?? 0) < PERIOD_MS) return undefined
     this.#checkedMs.set(record, nowMs)
     const read = async () =>
       (await query.source.openTransactions(record.sourceTopic, partitions, query.signal)).transactions
     const first = (await read()).filter(({ state = 'Ongoing' }) => state === 'Ongoing')
     const round = first.every(({ state }) => state !== undefined) ? newest : olderThan(COMMIT_MS_MAX)
-    const lacking = round && this.#held.lacking(record, round.ends)
+    const lacking = round && this.#mirrored.lacking(record, round.ends)
     if (!round || !lacking?.every(partition => first.some(open => open.partition === partition))) return undefined
     // The state may have been that of the producer's next transaction, unless this one is still open afterwards.
     const second = await read()
@@ -89,7 +89,7 @@ export class IdleTransactions {
   ): Promise<boolean> {
     const isIdle = (producerId: bigint, offset: number): boolean =>
       transactions.some(open => open.producerId === producerId && open.startOffset <= offset)
-    const { offset, open } = await this.#held.durableEnd(record, partition)
+    const { offset, open } = await this.#mirrored.durableEnd(record, partition)
     if (!open.every(({ producerId, firstOffset }) => firstOffset >= end || isIdle(producerId, firstOffset)))
       return false
     if (offset >= end) return true

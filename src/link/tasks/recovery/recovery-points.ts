@@ -17,8 +17,8 @@ import { recoveryStateRecord } from '../../state/records/record-codec.ts'
 import type { RecoveryRound } from '../../state/records/recovery-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
-import { HeldOffsets, type ReportOf } from './held-offsets.ts'
 import { IdleTransactions } from './idle-transactions.ts'
+import { MirroredOffsets, type ReportOf } from './mirrored-offsets.ts'
 import { type RecoveryPoint, recentPointOf, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
 import { isUnmirroredId, type SelectedTopics, UNLISTED, UnmirroredTopics } from './unmirrored-topics.ts'
@@ -78,7 +78,7 @@ export class RecoveryPoints {
   readonly #parts: Parts
   readonly #linkId: Uuid
   readonly #configs: () => LinkConfigs
-  readonly #held: HeldOffsets
+  readonly #mirrored: MirroredOffsets
   readonly #reportOf: ReportOf
   readonly #unmirrored: UnmirroredTopics
   readonly #idle: IdleTransactions
@@ -88,8 +88,8 @@ export class RecoveryPoints {
     this.#parts = parts
     this.#linkId = linkId
     this.#configs = configs
-    this.#held = new HeldOffsets(parts, reportOf)
-    this.#idle = new IdleTransactions(this.#held, parts.clock)
+    this.#mirrored = new MirroredOffsets(parts, reportOf)
+    this.#idle = new IdleTransactions(this.#mirrored, parts.clock)
     this.#reportOf = reportOf
     this.#unmirrored = new UnmirroredTopics(selectedTopics)
   }
@@ -191,7 +191,7 @@ export class RecoveryPoints {
       },
       onEnds: (record, offsets) => {
         onEnds?.(record, offsets)
-        if (!this.#held.holds(record, offsets)) term.unsaved = 'change'
+        if (!this.#mirrored.contains(record, offsets)) term.unsaved = 'change'
         round.ends.set(record.topicId, { offsets, skippedMs: record.milestones.skippedMs })
       },
     })
@@ -228,7 +228,7 @@ export class RecoveryPoints {
     const rounds = [...term.rounds]
     await mapAll(mirrors, record => this.#checkMirror(term, record))
     const members = new Set(this.members().map(({ topicId }) => topicId))
-    this.#held.keepOnly(members)
+    this.#mirrored.keepOnly(members)
     // A topic that gets no mirror, because its name is taken, must not stop the progress topics for good.
     const oldestMs = this.#parts.clock.nowMs() - this.#configs().must(REWIND_KEY)
     const holdsProgress = (id: Uuid): boolean =>
@@ -306,7 +306,7 @@ export class RecoveryPoints {
     const { topicId, linkId, mirrorTopic } = before
     const wanted = term.rounds.flatMap(({ ends }) => ends.get(topicId) ?? []).map(({ offsets }) => offsets)
     if (wanted.length === 0) return
-    if (!wanted.every(offsets => this.#held.holds(before, offsets))) await this.#held.refresh(before, wanted)
+    if (!wanted.every(offsets => this.#mirrored.contains(before, offsets))) await this.#mirrored.refresh(before, wanted)
     // An incident is durable before the log skips or is truncated, so the record must be read after the log.
     if (this.#parts.desired.mirror(linkId, mirrorTopic) !== before) return
     for (const round of term.rounds) {
@@ -314,7 +314,7 @@ export class RecoveryPoints {
       if (!ends) continue
       // The source has deleted records that a group of this round had yet to read. Their output may be newer.
       if (ends.skippedMs !== before.milestones.skippedMs) round.ends.delete(topicId)
-      else if (this.#held.holds(before, ends.offsets)) this.#reach(term, round, topicId)
+      else if (this.#mirrored.contains(before, ends.offsets)) this.#reach(term, round, topicId)
     }
   }
 

@@ -29,7 +29,7 @@ export const mirrorsInCut = (desired: DesiredState, cut: CutRecord): { topic: Cu
   )
 
 /** A failover records its stop points after it has dropped the hidden records. Its markers must then be replicated. */
-export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
+export function visibleEndsOf(desired: DesiredState): Map<Uuid, TopicHold> {
   const holds = new Map<Uuid, TopicHold>()
   for (const cut of desired.cuts())
     for (const { topic, record } of cut.phase === 'abandoned' ? [] : mirrorsInCut(desired, cut))
@@ -38,13 +38,13 @@ export function topicHolds(desired: DesiredState): Map<Uuid, TopicHold> {
   return holds
 }
 
-export type HeldRange = Pick<CutPartition, 'start' | 'end' | 'sourceEpoch'>
+export type CutRange = Pick<CutPartition, 'start' | 'end' | 'sourceEpoch'>
 
 /**
  * Returns the offsets that the cut needs in a partition, or undefined if the mirror is not held back. Every append reads
  * them, so the lookup runs once for each version of the state.
  */
-export function heldRanges(desired: DesiredState, id: MirrorId): (partition: number) => HeldRange | undefined {
+export function cutRanges(desired: DesiredState, id: MirrorId): (partition: number) => CutRange | undefined {
   let version: number | undefined
   let topic: CutTopic | undefined
   return partition => {

@@ -23,10 +23,10 @@ const NOTHING: PartitionEnd = { offset: 0, leaderEpoch: -1 }
  * A log counts for an end only once it was validated against that end's leader, or a later one. After an unclean
  * election, it could otherwise seem to hold the records that have replaced its own.
  */
-const reaches = (held: PartitionEnd, end: PartitionEnd): boolean =>
-  end.offset === 0 || (end.offset <= held.offset && end.leaderEpoch <= held.leaderEpoch)
+const reaches = (mirrored: PartitionEnd, end: PartitionEnd): boolean =>
+  end.offset === 0 || (end.offset <= mirrored.offset && end.leaderEpoch <= mirrored.leaderEpoch)
 
-export class HeldOffsets {
+export class MirroredOffsets {
   readonly #parts: Parts
   readonly #reportOf: ReportOf
   /** By record, because a truncation, a failure or a restore replaces it. Index = partition. */
@@ -40,7 +40,7 @@ export class HeldOffsets {
   }
 
   /** Sends no request. */
-  holds(record: MirrorRecord, ends: readonly PartitionEnd[]): boolean {
+  contains(record: MirrorRecord, ends: readonly PartitionEnd[]): boolean {
     return ends.every((end, partition) => reaches(this.#heldIn(record, partition), end))
   }
 

@@ -1,4 +1,4 @@
-/** What the stored recovery points of a link hold back in its mirrors. Every node reads that from the replayed state. */
+/** How the stored recovery points of a link limit what its mirrors fetch and delete. Every node replays them. */
 
 import type { Uuid } from '../../core/uuid.ts'
 import { isRepartitionTopic } from '../../core/vocabulary/repartition-topics.ts'
@@ -10,7 +10,7 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { NeededRecords } from './partition/log-start-trail.ts'
 import type { ProgressLimit } from './partition/progress-gate.ts'
 
-export class RecoveryHolds {
+export class RecoveryLimits {
   readonly #desired: DesiredState
   readonly #linkId: Uuid
   readonly #configs: () => LinkConfigs
