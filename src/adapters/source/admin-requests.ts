@@ -14,6 +14,7 @@ import { describeClientQuotas, describeScramUsers } from '../../kafka/client/use
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { DescribeClusterApi } from '../../kafka/protocol/messages/60-describe-cluster.ts'
 import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../../link/ports/index.ts'
+import { onNewConnection } from './topic-requests.ts'
 
 const ALTER = 7
 /** A KRaft controller accepts at most 10,000 records per operation. */
@@ -152,12 +153,5 @@ async function lastTimestamps(
  * would fail other requests too.
  */
 async function clientQuotas(pool: BrokerPool, signal: AbortSignal): Promise<ClientQuota[]> {
-  const connection = await pool.connectToCluster(signal)
-  try {
-    return await describeClientQuotas(connection, signal)
-  } catch (error) {
-    throw sourceErrorOf(error)
-  } finally {
-    connection.close()
-  }
+  return await onNewConnection(pool, to => describeClientQuotas(to, signal), signal)
 }

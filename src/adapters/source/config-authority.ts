@@ -4,7 +4,12 @@
  * retention.
  */
 
-import { describeConfigs, describeResource, type TopicConfigResults } from '../../kafka/client/config-requests.ts'
+import {
+  type DescribeOptions,
+  describeConfigs,
+  describeResource,
+  type TopicConfigResults,
+} from '../../kafka/client/config-requests.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
@@ -15,11 +20,6 @@ import { SourceError } from '../../link/ports/index.ts'
 const DOCUMENTATION_VERSION = 3
 /** How every release of Lockstep documents `retention.ms`. Reading it needs no permission beyond those of a link. */
 const LOCKSTEP_DOCUMENTATION = 'Age above which segments are deleted'
-
-interface DescribeOptions {
-  readonly keys: readonly string[] | undefined
-  readonly signal: AbortSignal | undefined
-}
 
 /** By connection, because a broker id or an address can pass from a node to a Kafka broker. */
 const joinedNodes = new WeakMap<BrokerConnection, boolean>()

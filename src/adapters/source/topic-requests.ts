@@ -1,16 +1,15 @@
 /** Requests about a source cluster and the configs of its topics, which any broker serves. */
 
 import { requestCluster } from '../../kafka/client/cluster-requests.ts'
-import type { TopicConfigResults } from '../../kafka/client/config-requests.ts'
+import type { ConfigResult, TopicConfigResults } from '../../kafka/client/config-requests.ts'
 import { fetchMetadata } from '../../kafka/client/metadata-request.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { mergingNames, type NamesCall } from '../../kafka/client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../../kafka/client/source-error-of.ts'
 import type { BrokerConnection } from '../../kafka/network/broker-connection.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import type { DescribeConfigsResponse } from '../../kafka/protocol/messages/32-describe-configs.ts'
 import { DescribeClusterApi } from '../../kafka/protocol/messages/60-describe-cluster.ts'
-import type { SourceBroker, SourceClusterFacts, SourceTopicConfig } from '../../link/ports/index.ts'
+import type { SourceClusterFacts, SourceTopicConfig } from '../../link/ports/index.ts'
 import { authoritativeConfigs } from './config-authority.ts'
 
 /** Config source of a value that the topic itself carries (DYNAMIC_TOPIC_CONFIG). */
@@ -18,14 +17,19 @@ const TOPIC_OVERRIDE = 1
 
 /** Uses a new connection, so that DNS, the network and authentication are tested again. */
 export async function describeCluster(pool: BrokerPool, signal?: AbortSignal): Promise<SourceClusterFacts> {
+  const { clusterId, brokers } = await onNewConnection(pool, to => fetchCluster(to, signal), signal)
+  pool.learnBrokers(brokers)
+  return { clusterId, brokers }
+}
+
+export async function onNewConnection<T>(
+  pool: BrokerPool,
+  send: (to: BrokerConnection) => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
   const connection = await pool.connectToCluster(signal)
   try {
-    const hasDescribeCluster = connection.versionFor(DescribeClusterApi.key) !== undefined
-    const facts = await (hasDescribeCluster
-      ? fetchCluster(connection, signal)
-      : fetchMetadata(connection, [], { signal }))
-    pool.learnBrokers(facts.brokers)
-    return { clusterId: facts.clusterId, brokers: facts.brokers }
+    return await send(connection)
   } catch (error) {
     signal?.throwIfAborted()
     throw sourceErrorOf(error)
@@ -35,14 +39,10 @@ export async function describeCluster(pool: BrokerPool, signal?: AbortSignal): P
 }
 
 async function fetchCluster(connection: BrokerConnection, signal?: AbortSignal): Promise<SourceClusterFacts> {
+  if (connection.versionFor(DescribeClusterApi.key) === undefined) return fetchMetadata(connection, [], { signal })
   const response = await requestCluster(connection, {}, signal)
   if (response.errorCode !== ErrorCode.NONE) throw sourceErrorForCode(response.errorCode, 'describing the cluster')
-  const brokers: SourceBroker[] = response.brokers.map(({ brokerId, host, port, rack }) => ({
-    id: brokerId,
-    host,
-    port,
-    rack,
-  }))
+  const brokers = response.brokers.map(({ brokerId: id, host, port, rack }) => ({ id, host, port, rack }))
   return { clusterId: response.clusterId, brokers }
 }
 
@@ -91,7 +91,7 @@ export class SourceConfigs {
   }
 }
 
-type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number]
+type ConfigEntry = ConfigResult['configs'][number]
 
 const configOf = ({ value, configSource }: ConfigEntry): SourceTopicConfig => ({
   value,

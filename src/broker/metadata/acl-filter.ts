@@ -1,18 +1,11 @@
 /** Which ACLs DescribeAcls and DeleteAcls mean; Kafka's rules, used by the handlers and by the controller. */
+
+import type { AclSelector } from '../../kafka/protocol/admin-entries.ts'
 import { type AclEntry, AclPattern, AclPatternFilter, ANY, WILDCARD } from './acl.ts'
 import { AclOperation, AclResource } from './authorizer.ts'
 
 /** Numbers as on the wire; null and ANY match everything. */
-export interface AclFilter {
-  readonly resourceType: number
-  readonly resourceName: string | null
-  /** Of `AclPattern` or `AclPatternFilter`. */
-  readonly patternType: number
-  readonly principal: string | null
-  readonly host: string | null
-  readonly operation: number
-  readonly permissionType: number
-}
+export type AclFilter = AclSelector
 
 /** Largest numbers that Kafka gives a name to; what is above counts as unknown. */
 const LAST_RESOURCE = AclResource.USER

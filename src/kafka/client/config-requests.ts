@@ -1,12 +1,9 @@
 /** Requests that read and change configs. Only the configs of a broker need a connection to that broker. */
 
 import { REST_URL_CONFIG } from '../network/rest-discovery.ts'
-import { ErrorCode, errorName } from '../protocol/errors.ts'
+import type { ItemResult } from '../protocol/admin-entries.ts'
 import { DescribeConfigsApi, type DescribeConfigsResponse } from '../protocol/messages/32-describe-configs.ts'
-import {
-  IncrementalAlterConfigsApi,
-  type IncrementalAlterConfigsResponse,
-} from '../protocol/messages/44-incremental-alter-configs.ts'
+import { IncrementalAlterConfigsApi } from '../protocol/messages/44-incremental-alter-configs.ts'
 import { checked, complete, onlyResult } from './broker-error.ts'
 import type { Connection, SharedApi } from './shared-requests.ts'
 
@@ -18,7 +15,7 @@ export type ConfigOwner = keyof typeof RESOURCE_TYPES
 export type ConfigResult = DescribeConfigsResponse['results'][number]
 export type TopicConfigResults = Map<string, ConfigResult>
 
-interface DescribeOptions {
+export interface DescribeOptions {
   /** Default: all configs. */
   readonly keys?: readonly string[] | undefined
   readonly includeSynonyms?: boolean
@@ -54,20 +51,18 @@ export async function describeBrokerConfig(
   signal?: AbortSignal,
 ): Promise<string | null> {
   const result = await describeResource(to, 'broker', brokerId, { keys: [key], signal })
-  return (
-    checked(`DescribeConfigs for broker ${brokerId}`, result).configs.find(({ name }) => name === key)?.value ?? null
-  )
+  return valueIn(result, key, `broker ${brokerId}`)
 }
+
+const valueIn = (result: ConfigResult | undefined, key: string, subject: string): string | null =>
+  checked(`DescribeConfigs for ${subject}`, result).configs.find(({ name }) => name === key)?.value ?? null
 
 /** Resolves to undefined for a Kafka broker. A wildcard address is replaced with the broker's host. */
 export async function restUrlOfBroker(
   to: Connection,
   { id, host }: { readonly id: number; readonly host: string },
 ): Promise<URL | undefined> {
-  const { errorCode, configs } = await describeResource(to, 'broker', id, { keys: [REST_URL_CONFIG] })
-  if (errorCode !== ErrorCode.NONE)
-    throw new Error(`broker ${id} rejected DescribeConfigs with ${errorName(errorCode)}`)
-  const value = configs.find(({ name }) => name === REST_URL_CONFIG)?.value
+  const value = await describeBrokerConfig(to, id, REST_URL_CONFIG)
   if (!value) return undefined
   const url = new URL(value)
   if (['0.0.0.0', '[::]'].includes(url.hostname)) url.hostname = host.includes(':') ? `[${host}]` : host
@@ -80,10 +75,7 @@ export const describeConfig: SharedApi<{ topic: string; key: string }, string | 
   async send(connection, items) {
     const topics = items.map(({ topic }) => topic)
     const results = await describeConfigs(connection, 'topic', topics, { keys: [items[0].key] })
-    return ({ topic, key }) => {
-      const { configs } = checked(`DescribeConfigs for topic ${topic}`, results.get(topic))
-      return configs.find(({ name }) => name === key)?.value ?? null
-    }
+    return ({ topic, key }) => valueIn(results.get(topic), key, `topic ${topic}`)
   },
 }
 
@@ -98,12 +90,13 @@ export async function alterConfigs(
   owner: ConfigOwner,
   alterations: readonly ConfigAlteration[],
   { validateOnly = false, signal }: { readonly validateOnly?: boolean; readonly signal?: AbortSignal | undefined } = {},
-): Promise<Readonly<IncrementalAlterConfigsResponse['responses']>> {
+): Promise<(ItemResult & { readonly name: string })[]> {
   const resources = alterations.map(({ name: resourceName, changes }) => ({
     resourceType: RESOURCE_TYPES[owner],
     resourceName,
     configs: [...changes].map(([name, value]) => ({ name, value, configOperation: value === null ? DELETE : SET })),
   }))
   const { response } = await to.send(IncrementalAlterConfigsApi, { resources, validateOnly }, { signal })
-  return complete('IncrementalAlterConfigs', response.responses, resources.length)
+  const results = complete('IncrementalAlterConfigs', response.responses, resources.length)
+  return results.map(result => ({ ...result, name: result.resourceName }))
 }

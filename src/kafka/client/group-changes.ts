@@ -10,17 +10,13 @@ import { byTopic, type TopicPartition } from './partition-requests.ts'
 import type { Connection } from './shared-requests.ts'
 
 type Offsets = readonly (TopicPartition & { readonly offset: number; readonly metadata?: string | null })[]
+type OffsetsChange = (to: Connection, groupId: string, offsets: Offsets, timeoutMs?: number) => Promise<number[]>
 
 /** These versions identify topics by name. */
 const BY_NAME = { min: 2, max: 9 }
 
 /** Resolves to an error code for each offset. It commits no leader epoch, which would be that of another cluster. */
-export async function commitOffsets(
-  to: Connection,
-  groupId: string,
-  offsets: Offsets,
-  timeoutMs?: number,
-): Promise<number[]> {
+export const commitOffsets: OffsetsChange = async (to, groupId, offsets, timeoutMs) => {
   const topics = byTopic(offsets, ({ partition: partitionIndex, offset, metadata: committedMetadata = '' }) => {
     return { partitionIndex, committedOffset: BigInt(offset), committedLeaderEpoch: -1, committedMetadata }
   })
@@ -30,24 +26,14 @@ export async function commitOffsets(
 }
 
 /** Resolves to the error code of the group, followed by one for each offset. */
-export async function deleteOffsets(
-  to: Connection,
-  groupId: string,
-  offsets: Offsets,
-  timeoutMs: number,
-): Promise<number[]> {
+export const deleteOffsets: OffsetsChange = async (to, groupId, offsets, timeoutMs) => {
   const topics = byTopic(offsets, ({ partition }) => ({ partitionIndex: partition }))
   const { response } = await to.send(OffsetDeleteApi, { groupId, topics }, { timeoutMs })
   return [response.errorCode, ...codesOf(offsets, response.topics)]
 }
 
 /** Resolves as `deleteOffsets` does. */
-export async function alterShareOffsets(
-  to: Connection,
-  groupId: string,
-  offsets: Offsets,
-  timeoutMs: number,
-): Promise<number[]> {
+export const alterShareOffsets: OffsetsChange = async (to, groupId, offsets, timeoutMs) => {
   const starts = byTopic(offsets, one => ({ partitionIndex: one.partition, startOffset: BigInt(one.offset) }))
   const topics = starts.map(({ name: topicName, partitions }) => ({ topicName, partitions }))
   const { response } = await to.send(AlterShareGroupOffsetsApi, { groupId, topics }, { timeoutMs })

@@ -6,7 +6,7 @@ import { OffsetFetchApi } from '../protocol/messages/09-offset-fetch.ts'
 import { FindCoordinatorApi } from '../protocol/messages/10-find-coordinator.ts'
 import { ListGroupsApi } from '../protocol/messages/16-list-groups.ts'
 import { DescribeShareGroupOffsetsApi } from '../protocol/messages/90-describe-share-group-offsets.ts'
-import { checked, hasErrorCode } from './broker-error.ts'
+import { checked, hasErrorCode, onlyResult } from './broker-error.ts'
 import type { Connection, SharedApi } from './shared-requests.ts'
 
 /** The first versions that take many groups. */
@@ -25,13 +25,15 @@ const keyOf = (groupId: string): string => groupId
 export const byGroupId = <Group extends { readonly groupId: string }>(groups: readonly Group[]): Map<string, Group> =>
   new Map(groups.map(group => [group.groupId, group]))
 
-export type Coordinators = Map<string, { readonly errorCode: number; readonly nodeId: number }>
+type Coordinator = { readonly errorCode: number; readonly nodeId: number }
+type FindOptions = { readonly keyType?: number; readonly signal?: AbortSignal | undefined }
+export type Coordinators = Map<string, Coordinator>
 
 /** The keys are group ids, unless `keyType` selects transactional ids (1) or share partitions (2). */
 export async function findCoordinators(
   connection: Connection,
   keys: readonly string[],
-  { keyType = 0, signal }: { readonly keyType?: number; readonly signal?: AbortSignal | undefined } = {},
+  { keyType = 0, signal }: FindOptions = {},
 ): Promise<Coordinators> {
   const version = connection.versionFor(FindCoordinatorApi.key, FIND_COORDINATOR)
   if (version !== undefined && version < BATCHED_FIND_COORDINATOR) {
@@ -46,6 +48,9 @@ export async function findCoordinators(
   )
   return new Map(response.coordinators.map(entry => [entry.key, entry]))
 }
+
+export const findCoordinator = async (to: Connection, key: string, options?: FindOptions): Promise<Coordinator> =>
+  onlyResult('FindCoordinator', [...(await findCoordinators(to, [key], options)).values()])
 
 /** The groups that one broker coordinates. `type` is in lower case. */
 export async function listGroups(

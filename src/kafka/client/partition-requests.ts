@@ -34,7 +34,7 @@ const partitionIndexesOf = (items: readonly TopicPartition[]) =>
   byTopic(items, ({ partition }) => partition).map(({ name, partitions }) => ({ name, partitionIndexes: partitions }))
 
 /** Indexes the partitions of a response. The lookup throws BrokerError. */
-function entriesOf<Entry extends { readonly partitionIndex: number; readonly errorCode: number }>(
+export function entriesOf<Entry extends { readonly partitionIndex: number; readonly errorCode: number }>(
   api: string,
   topics: readonly { readonly name: string; readonly partitions: readonly Entry[] }[],
 ): (item: TopicPartition) => Entry {

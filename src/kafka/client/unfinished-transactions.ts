@@ -16,17 +16,17 @@ export interface UnfinishedTransaction {
   readonly isEnding: boolean
 }
 
-const ONGOING = 'Ongoing'
-const STATES = [ONGOING, 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
+export const ONGOING = 'Ongoing'
+export const UNFINISHED_STATES = [ONGOING, 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
 /** The broker omits the transactional ids that the principal may not describe. */
 export async function unfinishedTransactions(to: Connection, signal?: AbortSignal): Promise<UnfinishedTransaction[]> {
-  const listed = checked('ListTransactions', await findTransactions(to, { stateFilters: STATES }, signal))
+  const listed = checked('ListTransactions', await findTransactions(to, { stateFilters: UNFINISHED_STATES }, signal))
   const ids = listed.transactionStates.map(one => one.transactionalId)
   return (await describeTransactions(to, ids, signal)).flatMap(described => {
     if (described.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) return []
     const { transactionalId, producerId, transactionState, topics } = checked('DescribeTransactions', described)
-    if (!STATES.includes(transactionState)) return []
+    if (!UNFINISHED_STATES.includes(transactionState)) return []
     return {
       transactionalId,
       producerId,

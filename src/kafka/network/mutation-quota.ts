@@ -3,12 +3,11 @@
  * it creates, deletes or only validates. It refuses a topic while the client is in debt, and that refusal is free.
  */
 import { type Clock, sleep } from '../../core/async/clock.ts'
+import type { ItemResult } from '../protocol/admin-entries.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 
 /** The result for one topic of CreateTopics, CreatePartitions or DeleteTopics. */
-export interface MutationResult {
-  readonly errorCode: number
-  readonly errorMessage: string | null
+export interface MutationResult extends ItemResult {
   /** Only if the quota has refused the topic. */
   readonly throttleTimeMs?: number
 }

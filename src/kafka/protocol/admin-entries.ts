@@ -36,6 +36,16 @@ export const filterEntry = (acl: AclSelector): DescribeAclsRequest => ({
   permissionType: acl.permissionType,
 })
 
+export const selectorOf = (filter: DescribeAclsRequest): AclSelector => ({
+  resourceType: filter.resourceTypeFilter,
+  resourceName: filter.resourceNameFilter,
+  patternType: filter.patternTypeFilter,
+  principal: filter.principalFilter,
+  host: filter.hostFilter,
+  operation: filter.operation,
+  permissionType: filter.permissionType,
+})
+
 export interface NewTopic {
   readonly name: string
   /** -1 is the cluster's default, as for `replicationFactor`. */

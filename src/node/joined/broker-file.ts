@@ -10,13 +10,12 @@ import { groupConfigs } from '../../broker/metadata/group-configs.ts'
 import { isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
 import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import { checked } from '../../kafka/client/broker-error.ts'
-import { describeResource } from '../../kafka/client/config-requests.ts'
+import { type ConfigResult, describeResource } from '../../kafka/client/config-requests.ts'
 import type { Connection } from '../../kafka/client/shared-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import type { DescribeConfigsResponse } from '../../kafka/protocol/messages/32-describe-configs.ts'
 
 type Properties = ReadonlyMap<string, string>
-type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number]
+type ConfigEntry = ConfigResult['configs'][number]
 
 export const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
   [...topicConfigs.values()].flatMap(({ synonyms }) => synonyms.map(({ name }) => name)),

@@ -10,7 +10,7 @@ import { isRefusal, missingPermission, type NeededPermission } from '../../broke
 import type { BrokerConnections } from '../../broker/replica/broker-connections.ts'
 import type { Logger } from '../../core/logger.ts'
 import { ZERO_UUID } from '../../core/uuid.ts'
-import { findCoordinators } from '../../kafka/client/group-requests.ts'
+import { findCoordinator } from '../../kafka/client/group-requests.ts'
 import { ConnectionError } from '../../kafka/network/connection-error.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { CoordinatorsController } from '../coordinators.ts'
@@ -79,8 +79,8 @@ export function controllerOfCoordinators(of: {
     let problem = 'no Kafka broker is available'
     for (const { id } of javaBrokers(controller.image).filter(isActiveBroker)) {
       try {
-        const found = await findCoordinators(await connections.to(id), [key], { keyType })
-        if (![...found.values()].some(({ errorCode }) => isRefusal(errorCode))) return undefined
+        const found = await findCoordinator(await connections.to(id), key, { keyType })
+        if (!isRefusal(found.errorCode)) return undefined
         problem = missingPermission(permission)
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error

@@ -23,12 +23,15 @@ export async function retentionAtRisk(
   const indexes = partitions.map(({ partitionIndex }) => partitionIndex)
   const offsetsAt = (spec: OffsetSpec) =>
     cluster.kafka.listOffsets(name, indexes, { spec, isolation: 'read_uncommitted' })
+  const sizeOf = perBroker(cluster.kafka.connections, partitionSizes)
+  const sizeAt = async ({ leaderId: leader, partitionIndex: partition }: (typeof partitions)[number]) =>
+    [partition, await sizeOf(leader, { topic: name, partition, leader })] as const
   const oldestKeptMs = Date.now() - limits.retentionMs
   const [starts, kept, ends, sizes] = await Promise.all([
     offsetsAt('earliest'),
     offsetsAt(limits.retentionMs < 0 || oldestKeptMs <= 0 ? 'earliest' : { timestampMs: BigInt(oldestKeptMs) }),
     offsetsAt('latest'),
-    leaderSizes(cluster, plan),
+    checkCall(Promise.all(partitions.map(sizeAt)), 'describe log directories').then(all => new Map(all)),
   ])
   let bytes = 0
   for (const index of indexes) {
@@ -57,14 +60,4 @@ async function restoredLimits(
     if (!config || !restored.has(key)) return configs.get(key)
     return restored.get(key) ?? effectiveTopicConfig(config, { broker: new Map(), defaultBroker: new Map(), file })
   })
-}
-
-/** By partition. */
-async function leaderSizes(cluster: HostCluster, { topic }: TopicPlan): Promise<Map<number, number>> {
-  const sizeOf = perBroker(cluster.kafka.connections, partitionSizes)
-  const sizes = topic.partitions.map(
-    async ({ leaderId: leader, partitionIndex: partition }) =>
-      [partition, await sizeOf(leader, { topic: topic.name, partition, leader })] as const,
-  )
-  return new Map(await checkCall(Promise.all(sizes), 'describe log directories'))
 }

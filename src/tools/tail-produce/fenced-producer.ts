@@ -7,7 +7,7 @@
 import { type ProducerStamp, stampBatch } from '../../adapters/destination/client/records/stamp-batch.ts'
 import { sleep, systemClock } from '../../core/async/clock.ts'
 import { offsetFromWire } from '../../core/offset.ts'
-import { findCoordinators } from '../../kafka/client/group-requests.ts'
+import { findCoordinator } from '../../kafka/client/group-requests.ts'
 import { sourceErrorOf } from '../../kafka/client/source-error-of.ts'
 import { endTransaction, initProducerId, over, type Producer } from '../../kafka/client/transaction-requests.ts'
 import { incrementSequence } from '../../kafka/protocol/batches/batch-header.ts'
@@ -107,11 +107,11 @@ export class FencedProducer {
 }
 
 async function writeMarkers(cluster: HostCluster, places: readonly Place[]): Promise<Producer> {
-  const { pool, connections, options } = cluster.kafka
+  const { connections, options } = cluster.kafka
   const action = 'fence earlier runs'
-  const finding = pool.sendToAny(to => findCoordinators(to, [TRANSACTIONAL_ID], { keyType: TRANSACTION_KEY }))
-  const coordinator = (await checkCall(finding, action)).get(TRANSACTIONAL_ID)
-  if (!coordinator) throw transientError(`cannot ${action}: the cluster names no transaction coordinator`)
+  const coordinator = await cluster.send('any', to =>
+    findCoordinator(to, TRANSACTIONAL_ID, { keyType: TRANSACTION_KEY }),
+  )
   check(coordinator, action)
   const send = over(await checkCall(connections.to(coordinator.nodeId), action))
   const afterMarkers = async <R extends Result>(request: () => Promise<R>): Promise<R> => {

@@ -40,8 +40,7 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
     alterations =>
       client.pool.sendToAny(async connection => {
         if (!options.mayWrite()) throw new NotLinkCoordinator('this node is no longer the link coordinator')
-        const results = await commits.track(() => alterConfigs(connection, 'group', alterations))
-        return results.map(result => ({ ...result, name: result.resourceName }))
+        return await commits.track(() => alterConfigs(connection, 'group', alterations))
       }),
     { keyOf: ({ name }) => name, sizeOf: ({ changes }) => [...changes].length },
   )

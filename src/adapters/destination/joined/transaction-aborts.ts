@@ -11,7 +11,12 @@ import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { type Connections, perBroker } from '../../../kafka/client/shared-requests.ts'
 import { initProducerId, over } from '../../../kafka/client/transaction-requests.ts'
-import { describeTransactions, listTransactions } from '../../../kafka/client/unfinished-transactions.ts'
+import {
+  describeTransactions,
+  listTransactions,
+  ONGOING,
+  UNFINISHED_STATES,
+} from '../../../kafka/client/unfinished-transactions.ts'
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
 import type { AbortedTransactions } from '../../../link/ports/index.ts'
 
@@ -28,8 +33,6 @@ interface Transaction {
   readonly isOngoing: boolean
 }
 
-const ongoing = 'Ongoing'
-const endingStates: ReadonlySet<string> = new Set(['PrepareCommit', 'PrepareAbort', 'PrepareEpochFence'])
 /** No prefixed ACL matches this transactional id. Permission to describe it is taken as permission to describe all ids. */
 const probeId = probeName('')
 /** The value is irrelevant: the next producer with this transactional id sets its own timeout. */
@@ -89,8 +92,8 @@ export class TransactionAborts {
   async #listed(coordinator: number, producerIds: ReadonlySet<bigint>): Promise<Transaction[]> {
     const listed = await Promise.all([...producerIds].map(id => this.#listTransactions(coordinator, id)))
     return listed.flat().flatMap(({ transactionalId, producerId, transactionState }) => {
-      if (transactionState !== ongoing && !endingStates.has(transactionState)) return []
-      return { coordinator, transactionalId, producerId, isOngoing: transactionState === ongoing }
+      if (!UNFINISHED_STATES.includes(transactionState)) return []
+      return { coordinator, transactionalId, producerId, isOngoing: transactionState === ONGOING }
     })
   }
 

@@ -17,6 +17,7 @@ import { missingPermission } from '../../metadata/missing-permission.ts'
 import { METADATA_VERSION_JOINED_MAX, METADATA_VERSION_MIN } from '../../metadata/record-versions.ts'
 import { supportedFeatures } from '../local/bootstrap.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { joinedError } from './joined-errors.ts'
 
 /** This node as a broker. */
@@ -163,10 +164,7 @@ export async function registerOnce(
   controllerRequests: ControllerRequests,
   request: Input<typeof BrokerRegistrationRequest>,
 ): Promise<number | undefined> {
-  const { response } = await controllerRequests.send(BrokerRegistrationApi, request, {
-    codes: ({ errorCode }) => [errorCode],
-    repeatable: true,
-  })
+  const { response } = await controllerRequests.send(BrokerRegistrationApi, request, REPEATABLE)
   if (response.errorCode === ErrorCode.NONE) return offsetFromWire(response.brokerEpoch)
   if (PASSING.has(response.errorCode)) return undefined
   throw joinedError('REGISTRATION_REFUSED', {

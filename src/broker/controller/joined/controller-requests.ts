@@ -14,6 +14,9 @@ import type { VersionRange } from '../../../kafka/protocol/schema/version-range.
 import type { ActiveController, QuorumLeader } from './active-controller.ts'
 import { joinedError } from './joined-errors.ts'
 
+/** For a request that may be repeated, and whose response has an error code of its own. */
+export const REPEATABLE = { codes: ({ errorCode }: { readonly errorCode: number }) => [errorCode], repeatable: true }
+
 export interface ControllerRequestOptions<R> {
   /** All error codes in an answer: NOT_CONTROLLER among them means that somebody else has to be asked. */
   readonly codes: (response: R) => readonly number[]

@@ -17,6 +17,7 @@ import { isLockstepNode } from '../../metadata/lockstep-nodes.ts'
 import type { BrokerImage } from '../../metadata/metadata-image.ts'
 import { isCordoned } from '../../metadata/placement/usable-brokers.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { CordonRestore } from './cordon-restore.ts'
 import type { MetadataObserver } from './metadata-observer.ts'
 
@@ -133,10 +134,7 @@ export class CordonLift {
       wantShutDown: false,
       cordonedLogDirs: [...cordoned],
     }
-    await this.#options.controllerRequests.send(BrokerHeartbeatApi, heartbeat, {
-      codes: ({ errorCode }) => [errorCode],
-      repeatable: true,
-    })
+    await this.#options.controllerRequests.send(BrokerHeartbeatApi, heartbeat, REPEATABLE)
   }
 }
 

@@ -13,6 +13,7 @@ import type { ImageSubscriber } from '../../metadata/controller-port.ts'
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/metadata-image.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { CheckLoop } from './placement/check-loop.ts'
 
 export interface DirectoryAssignmentsOptions {
@@ -82,7 +83,7 @@ export class DirectoryAssignments implements ImageSubscriber {
     const { response } = await controllerRequests.send(
       AssignReplicasToDirsApi,
       { brokerId, brokerEpoch: BigInt(brokerEpoch()), directories: [{ id: directoryId, topics }] },
-      { codes: ({ errorCode }) => [errorCode], repeatable: true },
+      REPEATABLE,
     )
     const codes = response.directories.flatMap(({ topics }) =>
       topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)),

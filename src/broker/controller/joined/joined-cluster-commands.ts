@@ -21,6 +21,7 @@ import type {
 } from '../../metadata/cluster-commands.ts'
 import type { ApiError } from '../../metadata/controller-port.ts'
 import { explained } from '../../metadata/missing-permission.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { QUORUM_OPTIONS, QUORUM_REQUEST, quorumIn } from './describe-quorum.ts'
 import { COMMAND_MS, type Forwarding } from './forwarded-commands.ts'
 
@@ -52,8 +53,7 @@ export class JoinedClusterCommands implements ClusterCommands {
     }))
     const response = await this.#forwarding.changeUnless(validateOnly, UpdateFeaturesApi, {
       request: { timeoutMs: COMMAND_MS, featureUpdates, validateOnly },
-      codes: ({ errorCode }) => [errorCode],
-      repeatable: true,
+      ...REPEATABLE,
     })
     return explained(firstFailure(response, response.results), ALTER)
   }
@@ -68,7 +68,7 @@ export class JoinedClusterCommands implements ClusterCommands {
     const { errorCode, replicaElectionResults } = await this.#forwarding.change(
       ElectLeadersApi,
       { electionType: ELECTION[type], topicPartitions, timeoutMs: COMMAND_MS },
-      { codes: ({ errorCode }) => [errorCode], repeatable: true },
+      REPEATABLE,
     )
     if (errorCode !== ErrorCode.NONE)
       return (partitions ?? []).map(partition => explained({ ...partition, errorCode, errorMessage: null }, ALTER))
@@ -93,8 +93,7 @@ export class JoinedClusterCommands implements ClusterCommands {
           brokerIds: requested.flatMap(({ replicas }) => replicas ?? []),
           errorsOf: ({ responses }) => responses.flatMap(({ partitions }) => partitions),
         },
-        codes: ({ errorCode }) => [errorCode],
-        repeatable: true,
+        ...REPEATABLE,
       },
     )
     if (errorCode !== ErrorCode.NONE)
@@ -105,11 +104,7 @@ export class JoinedClusterCommands implements ClusterCommands {
   }
 
   async unregisterBroker(brokerId: number): Promise<ApiError> {
-    const response = await this.#forwarding.change(
-      UnregisterBrokerApi,
-      { brokerId },
-      { codes: ({ errorCode }) => [errorCode], repeatable: true },
-    )
+    const response = await this.#forwarding.change(UnregisterBrokerApi, { brokerId }, REPEATABLE)
     return explained(errorOf(response), ALTER)
   }
 

@@ -32,9 +32,10 @@ import type {
 import { type ConfigResource, ConfigResourceType, type MetadataImage } from '../../metadata/metadata-image.ts'
 import { explained, type NeededPermission } from '../../metadata/missing-permission.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { type CordonLift, isCordonRejection } from './cordon-lift.ts'
 import { COMMAND_MS, Forwarding } from './forwarded-commands.ts'
-import { alteredPartitions, alterPartitionRequest, codesOfAlterPartition } from './isr-request.ts'
+import { alteredPartitions, alterPartitionRequest } from './isr-request.ts'
 import { JoinedClusterCommands } from './joined-cluster-commands.ts'
 import { joinedError } from './joined-errors.ts'
 import { joinedQuotaCommands } from './joined-quota-commands.ts'
@@ -224,7 +225,7 @@ export class JoinedController implements Controller {
     const response = await this.#forwarding.change(
       AlterPartitionApi,
       version => alterPartitionRequest(changes, { broker, version }),
-      { codes: codesOfAlterPartition, repeatable: true },
+      REPEATABLE,
     )
     return alteredPartitions(changes, response).map(change => explained(change, CLUSTER_ACTION))
   }
@@ -239,7 +240,7 @@ export class JoinedController implements Controller {
     const { errorCode, producerIdStart, producerIdLen } = await this.#forwarding.query(
       AllocateProducerIdsApi,
       { brokerId, brokerEpoch: BigInt(epoch) },
-      { codes: ({ errorCode }) => [errorCode], repeatable: true },
+      REPEATABLE,
     )
     if (errorCode !== ErrorCode.NONE) {
       const error = errorName(errorCode)

@@ -14,6 +14,7 @@ import { missingPermission } from '../../metadata/missing-permission.ts'
 import { missingInternalTopics } from '../../metadata/placement/missing-internal-topics.ts'
 import { type JoiningBroker, joiningProblems, rackFor } from './broker-registration.ts'
 import type { ControllerRequests } from './controller-requests.ts'
+import { REPEATABLE } from './controller-requests.ts'
 import { type NodeIdClaim, nodeIdProblem, voterProblem } from './node-id.ts'
 import { placementToolFindings } from './placement-tools.ts'
 
@@ -71,7 +72,7 @@ async function permissionsIn(
   const { response } = await controllerRequests.send(
     DescribeClusterApi,
     { includeClusterAuthorizedOperations: true, endpointType: CONTROLLERS },
-    { codes: ({ errorCode }) => [errorCode], repeatable: true },
+    REPEATABLE,
   )
   const { errorCode, clusterId, clusterAuthorizedOperations: bits } = response
   if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -7,11 +7,12 @@
  * closes the connection, as in Kafka, which cannot parse such a request.
  */
 
+import { selectorOf } from '../../../kafka/protocol/admin-entries.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { DescribeAclsApi, type DescribeAclsResponse } from '../../../kafka/protocol/messages/29-describe-acls.ts'
 import type { Input } from '../../../kafka/protocol/schema/message.ts'
 import type { AclImage } from '../../metadata/acl.ts'
-import { type AclFilter, aclMatches } from '../../metadata/acl-filter.ts'
+import { aclMatches } from '../../metadata/acl-filter.ts'
 import { refuseUnknown, requireAuthorizer } from '../acl-requests.ts'
 import { requireAllowedOnCluster } from '../authorization.ts'
 import { handlerOf } from '../handler.ts'
@@ -23,15 +24,7 @@ export const describeAcls = handlerOf(DescribeAclsApi, {
     refuseUnknown('DescribeAcls', [resourceType, patternType, operation, permissionType])
     requireAllowedOnCluster(broker, origin, 'DESCRIBE')
     requireAuthorizer(broker)
-    const filter: AclFilter = {
-      resourceType,
-      resourceName: request.resourceNameFilter,
-      patternType,
-      principal: request.principalFilter,
-      host: request.hostFilter,
-      operation,
-      permissionType,
-    }
+    const filter = selectorOf(request)
     const acls = [...origin.image.acls.values()].filter(acl => aclMatches(filter, acl))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, resources: byResource(acls) }
   },

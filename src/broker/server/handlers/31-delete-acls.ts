@@ -8,9 +8,9 @@
  * request.
  */
 
+import { selectorOf } from '../../../kafka/protocol/admin-entries.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { DeleteAclsApi, type DeleteAclsRequest } from '../../../kafka/protocol/messages/31-delete-acls.ts'
-import type { AclFilter } from '../../metadata/acl-filter.ts'
+import { DeleteAclsApi } from '../../../kafka/protocol/messages/31-delete-acls.ts'
 import { refuseUnknown, requireAuthorizer } from '../acl-requests.ts'
 import { requireAllowedOnCluster } from '../authorization.ts'
 import { handlerOf } from '../handler.ts'
@@ -18,7 +18,7 @@ import { handlerOf } from '../handler.ts'
 export const deleteAcls = handlerOf(DeleteAclsApi, {
   versions: { min: 1, max: 3 },
   async handle(broker, request, origin) {
-    const filters = request.filters.map(filterOf)
+    const filters = request.filters.map(selectorOf)
     for (const { resourceType, patternType, operation, permissionType } of filters)
       refuseUnknown('DeleteAcls', [resourceType, patternType, operation, permissionType])
     requireAllowedOnCluster(broker, origin, 'ALTER')
@@ -37,14 +37,4 @@ export const deleteAcls = handlerOf(DeleteAclsApi, {
     throttleTimeMs: 0,
     filterResults: request.filters.map(() => ({ errorCode, errorMessage: null, matchingAcls: [] })),
   }),
-})
-
-const filterOf = (filter: DeleteAclsRequest['filters'][number]): AclFilter => ({
-  resourceType: filter.resourceTypeFilter,
-  resourceName: filter.resourceNameFilter,
-  patternType: filter.patternTypeFilter,
-  principal: filter.principalFilter,
-  host: filter.hostFilter,
-  operation: filter.operation,
-  permissionType: filter.permissionType,
 })

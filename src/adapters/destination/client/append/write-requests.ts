@@ -4,7 +4,7 @@ import type { Clock } from '../../../../core/async/clock.ts'
 import { offsetFromWire } from '../../../../core/offset.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { BrokerError, checked } from '../../../../kafka/client/broker-error.ts'
-import { deleteRecords as sendDeleteRecords } from '../../../../kafka/client/partition-requests.ts'
+import { entriesOf, deleteRecords as sendDeleteRecords } from '../../../../kafka/client/partition-requests.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { ProduceApi, type ProduceResponse } from '../../../../kafka/protocol/messages/00-produce.ts'
 import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
@@ -50,19 +50,11 @@ const DATA_LANES = 4
 const SHARED_LANES = { fillers: DATA_LANES, 'small-batches': DATA_LANES + 1 } as const
 const MARKERS_VERSION = 1
 
-const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
-const keyOf = ({ target }: Write<unknown>): string => nameOf(target.topic, target.partition)
+const keyOf = ({ target }: Write<unknown>): string => `${target.topic}-${target.partition}`
 
 const byTopic = <Item extends Write<unknown>>(items: readonly Item[]): [string, Item[]][] => [
   ...Map.groupBy(items, ({ target }) => target.topic),
 ]
-
-const entriesOf = <Entry extends { readonly partitionIndex: number }>(
-  topics: readonly { readonly name: string; readonly partitions: readonly Entry[] }[],
-): Map<string, Entry> =>
-  new Map(
-    topics.flatMap(({ name, partitions }) => partitions.map(entry => [nameOf(name, entry.partitionIndex), entry])),
-  )
 
 const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced> => ({
   keyOf,
@@ -111,9 +103,10 @@ const writeMarkers: LaneApi<Write<Markers & { offset: number }>, MarkedLog> = {
       connection.send(WriteTxnMarkersApi, { markers }, { version: MARKERS_VERSION, sendBy }),
       readMarked(connection, items),
     ])
-    const entries = entriesOf(response.markers.flatMap(({ topics }) => topics))
+    const results = response.markers.flatMap(({ topics }) => topics)
+    const check = entriesOf('WriteTxnMarkers', results)
     return item => {
-      checked(`WriteTxnMarkers for ${keyOf(item)}`, entries.get(keyOf(item)))
+      check(item.target)
       return logOf(item)
     }
   },

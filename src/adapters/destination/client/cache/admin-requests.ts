@@ -80,12 +80,7 @@ export const configAlterations = (
   validateOnly = false,
 ): Command<{ name: string; changes: ConfigChanges }> =>
   batched<{ name: string; changes: ConfigChanges }, NamedResult>(
-    async alterations => {
-      const results = await sendUnderLease(client, underLease, (to, signal) =>
-        alterConfigs(to, 'topic', alterations, { validateOnly, signal }),
-      )
-      return results.map(result => ({ ...result, name: result.resourceName }))
-    },
+    all => sendUnderLease(client, underLease, (to, signal) => alterConfigs(to, 'topic', all, { validateOnly, signal })),
     { keyOf, sizeOf: ({ changes }) => changes.size },
   )
 

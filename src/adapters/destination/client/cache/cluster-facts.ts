@@ -6,13 +6,12 @@ import { topicConfigs } from '../../../../broker/metadata/topic-configs.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
 import { checked } from '../../../../kafka/client/broker-error.ts'
 import { clusterOperations, featureLevel } from '../../../../kafka/client/cluster-requests.ts'
-import { describeResource } from '../../../../kafka/client/config-requests.ts'
+import { type ConfigResult, describeResource } from '../../../../kafka/client/config-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
 import type { Connection } from '../../../../kafka/client/shared-requests.ts'
 import { requestScramUsers } from '../../../../kafka/client/user-requests.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
-import type { DescribeConfigsResponse } from '../../../../kafka/protocol/messages/32-describe-configs.ts'
 import { DescribeUserScramCredentialsApi } from '../../../../kafka/protocol/messages/50-describe-user-scram-credentials.ts'
 import { AlterShareGroupOffsetsApi } from '../../../../kafka/protocol/messages/91-alter-share-group-offsets.ts'
 import { sendToAny } from './admin-requests.ts'
@@ -39,7 +38,7 @@ export interface ClusterFactsOptions {
   readonly clock: Clock
 }
 
-type DescribedConfig = DescribeConfigsResponse['results'][number]['configs'][number]
+type DescribedConfig = ConfigResult['configs'][number]
 
 /** The defaults are read from `referenceTopic`, because broker configs need a permission on the cluster. */
 export async function readClusterFacts({ client, clock, referenceTopic }: ClusterFactsOptions): Promise<ClusterFacts> {

@@ -10,8 +10,7 @@ import { probeName } from '../../../../broker/metadata/probe-names.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
 import { randomUuid } from '../../../../core/uuid.ts'
 import { describeAcls } from '../../../../kafka/client/acl-requests.ts'
-import { onlyResult } from '../../../../kafka/client/broker-error.ts'
-import { findCoordinators } from '../../../../kafka/client/group-requests.ts'
+import { findCoordinator } from '../../../../kafka/client/group-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
 import { requestMetadata } from '../../../../kafka/client/metadata-request.ts'
 import type { BrokerConnection } from '../../../../kafka/network/broker-connection.ts'
@@ -181,9 +180,7 @@ async function requireShown(to: BrokerConnection, entries: readonly AclBinding[]
 async function mayDescribe(to: BrokerConnection, resource: ResourcePattern, signal: AbortSignal): Promise<boolean> {
   const { resourceType, resourceName: name } = resource
   const keyType = resourceType === AclResource.GROUP ? 0 : 1
-  const results: readonly { readonly errorCode: number }[] =
-    resourceType === AclResource.TOPIC
-      ? (await requestMetadata(to, [name], { signal })).topics
-      : [...(await findCoordinators(to, [name], { keyType, signal })).values()]
-  return !isRefusal(onlyResult(`a request for ${name}`, results).errorCode)
+  if (resourceType !== AclResource.TOPIC)
+    return !isRefusal((await findCoordinator(to, name, { keyType, signal })).errorCode)
+  return (await requestMetadata(to, [name], { signal })).topics.every(({ errorCode }) => !isRefusal(errorCode))
 }
