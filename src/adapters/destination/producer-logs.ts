@@ -23,6 +23,7 @@ export interface KafkaLog extends ProducerLog {
 /** A partition that any Lockstep node leads. */
 export interface LockstepLog extends ProducerLog, NodeLog, Pick<MirrorLog, 'reclaim' | 'startAt'> {
   readonly ledBy: 'node'
+  producerIds(): readonly bigint[]
   /** Truncates records that were held back. Rejects if any of them has been visible. */
   dropHidden(offset: number): Promise<void>
   /** False if the leader runs release 0.1.0. */

@@ -238,6 +238,13 @@ class KafkaSourceCluster implements SourceCluster {
     return this.#bounded.run(stop => this.#transactions.idOf(producerId, stop), signal)
   }
 
+  transactionalProducers(topic: string, signal: AbortSignal): Promise<bigint[]> {
+    return this.#bounded.run(
+      async stop => await this.#transactions.producerIds(await this.#client.describeTopic(topic, stop), stop),
+      signal,
+    )
+  }
+
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters> {
     return this.#bounded.run(
       async stop => await this.#transactions.writers(await this.#client.describeTopic(topic, stop), stop),

@@ -69,6 +69,16 @@ export class SourceTransactions {
     return { transactionalIds: [...names.values()], unnamed, error: failed ? sourceErrorOf(failed.reason) : truncated }
   }
 
+  async producerIds(topic: SourceTopic, signal?: AbortSignal): Promise<bigint[]> {
+    const described = await Promise.all(
+      topic.partitions.map(({ partition }) => this.#producersOf(topic, partition, signal)),
+    )
+    return described
+      .flat()
+      .filter(isTransactional)
+      .map(({ producerId }) => producerId)
+  }
+
   /** Rejects if a broker that may be the producer's coordinator has failed. */
   async idOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined> {
     const lists = await Promise.allSettled(

@@ -23,6 +23,7 @@ export const mirrorActionOptions = {
     field: 'use_latest_offsets',
     summary: 'keep the latest group offsets, even if output for them is not mirrored, and give up any consistent cut',
   },
+  requireCut: { field: 'require_cut', summary: 'refuse to fail over a consistency set that would not end at its cut' },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
   recopy: {
@@ -79,7 +80,7 @@ const rows = {
   failover: {
     label: 'Fail over',
     summary: 'make mirror topics writable now, without the records that are not mirrored yet',
-    options: ['together', 'keepRetention', 'acceptFillers', 'useRecoveryPoint', 'useLatestOffsets'],
+    options: ['together', 'keepRetention', 'acceptFillers', 'useRecoveryPoint', 'useLatestOffsets', 'requireCut'],
     reached: ['STOPPED'],
     losesData: true,
     movesClients: true,

@@ -367,8 +367,8 @@ export const linkErrors = {
   },
   FAILOVER_OPTIONS_CONFLICT: {
     ...invalid,
-    message: () =>
-      'A failover cannot use both the recovery point and the latest offsets. Choose one, or neither to let the link decide.',
+    message: (d: { other: string }) =>
+      `A failover cannot use both ${d.other} and the latest offsets. Choose one, or neither to let the link decide.`,
   },
   PATTERN_INVALID: {
     ...invalid,

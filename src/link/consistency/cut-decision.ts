@@ -4,12 +4,14 @@ import { sleep } from '../../core/async/clock.ts'
 import type { ReadableLog } from '../ports/index.ts'
 import { cutOfMirror, topicInCut } from '../state/cut-visibility.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
+import type { PlannedSet } from '../state/records/failover-record.ts'
 import { phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { cutStateRecord } from '../state/records/record-codec.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { replicatedEnd } from '../tasks/groups/plan-group.ts'
 import type { LinkSets } from './link-sets.ts'
+import { lagProblem } from './outside-output.ts'
 import {
   boundsIn,
   covers,
@@ -55,6 +57,7 @@ export async function decideCut(
     await journal.certain()
     const stored = desired.cut(linkId, name)
     const store = async (next: CutRecord): Promise<CutRecord> => {
+      if (next.phase === 'abandoned' && fallback !== AS_REQUESTED) assertMayFallBack(record, next.reason)
       await linkChanges.append(linkId, [cutStateRecord(next)])
       return next
     }
@@ -64,14 +67,23 @@ export async function decideCut(
     }
     if (!set) return undefined
     const members = membersOf(desired, linkId, set)
-    const reason = fallback ?? (await fallbackReason(parts, members, { settles: true }))
+    const reason = fallback ?? (await fallbackReason(parts, members, { settles: true, planned: record.failover?.set }))
     if (reason !== undefined || !stored) return await store({ ...recordOf(members, 'abandoned'), reason })
     return await store({ ...stored, phase: 'ended', reason: undefined, timeMs: cutTimeOf(parts, stored) })
   })
 }
 
+export const REQUIRE_OPTION = '--require-cut (require_cut)'
+
+/** A fallback cannot be undone, so a failover that requires the cut waits for the operator instead. */
+export function assertMayFallBack({ failover }: MirrorRecord, reason: string | undefined): void {
+  if (failover?.set?.requiresCut) throw new Error(`the consistency set would not fail over exactly once: ${reason}`)
+}
+
 /** Completes the error of a stop that the cut may be blocking. */
 export function cutRemedy({ desired }: DecisionParts, record: MirrorRecord): string {
+  if (record.failover?.set?.requiresCut && phaseOf(record) === 'failingOver')
+    return `. To allow a fallback, repeat the failover without ${REQUIRE_OPTION}`
   const { phase } = cutOfMirror(desired, record) ?? {}
   const isWaiting = (phase === 'cut' || phase === 'ended') && phaseOf(record) === 'failingOver'
   return isWaiting ? `. If this lasts, give up the consistent cut: repeat the failover with ${FALLBACK_OPTION}` : ''
@@ -84,7 +96,7 @@ export const cutTimeOf = ({ runtime }: DecisionParts, { linkId, set, timeMs = 0 
 export async function fallbackReason(
   parts: DecisionParts,
   members: SetMembers,
-  { settles }: { readonly settles: boolean },
+  { settles, planned }: { readonly settles: boolean; readonly planned: PlannedSet | undefined },
 ): Promise<string | undefined> {
   const { desired, runtime } = parts
   const { linkId, set, mirrors, problem } = members
@@ -92,6 +104,8 @@ export async function fallbackReason(
   const cut = desired.cut(linkId, set.name)
   if (cut?.phase !== 'cut') return runtime(linkId)?.sets.tracker(set.name).absence ?? 'the link is not running'
   if (!covers(cut, members)) return 'the members of the set have changed'
+  const outside = planned?.outsideWrite ?? lagProblem(cut, planned?.unprotected ?? [])
+  if (outside !== undefined) return outside
   const damages = await mapAll(mirrors, async record => {
     const logs = await openAtCut(parts, cut, record)
     if (typeof logs === 'string') return logs

@@ -11,6 +11,7 @@ import { LinkConfigs } from '../config/link-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import { cutOfMirror, mirrorsInCut } from '../state/cut-visibility.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
+import type { FailoverRecord } from '../state/records/failover-record.ts'
 import { canBeCut, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
@@ -81,17 +82,21 @@ export function cutWarnings(consistency: FailoverConsistency | undefined): Warni
 export async function previewSets(
   parts: Parts & DecisionParts,
   linkId: Uuid,
-  request: { readonly topics: readonly string[]; readonly useLatestOffsets?: boolean | undefined },
+  request: { readonly plans: ReadonlyMap<string, FailoverRecord>; readonly useLatestOffsets?: boolean | undefined },
 ): Promise<(record: MirrorRecord) => SetEnding | undefined> {
   const { desired, runtime } = parts
-  const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(canBeCut)
+  const mirrors = [...request.plans.keys()].flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(canBeCut)
   const sets = [...new Set(mirrors.flatMap(record => setOfMirror(desired, record) ?? []))]
   const previews = await mapAll(sets, async (set): Promise<SetEnding> => {
     const cut = desired.cut(linkId, set.name)
     const check = async (): Promise<string | undefined> => {
       if (request.useLatestOffsets) return AS_REQUESTED
       if (cut && isDecided(cut)) return cut.reason
-      return await fallbackReason(parts, membersOf(desired, linkId, set), { settles: false })
+      const members = membersOf(desired, linkId, set)
+      const [planned] = members.mirrors.flatMap(
+        record => (record.failover ?? request.plans.get(record.mirrorTopic))?.set ?? [],
+      )
+      return await fallbackReason(parts, members, { settles: false, planned })
     }
     const fallback = await check().catch(error => `the cut may be torn, because ${messageOf(error)}`)
     // The logs end at the cut even if a group cannot be set.

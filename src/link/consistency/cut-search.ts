@@ -2,6 +2,8 @@
  * One unbroken search for the cuts of a set: reads the source's high watermarks, and gives the finder every batch since
  * the search began. After any discontinuity a new search begins, so nothing of it has to be stored.
  */
+
+import { mapAll } from '../../core/async/bounded-work.ts'
 import type { Clock } from '../../core/async/clock.ts'
 import { counted } from '../../core/counted.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
@@ -9,7 +11,9 @@ import { type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Cut, CutFinder } from './cut-finder.ts'
+import type { NewestCommits } from './newest-commits.ts'
 import { OFFSETS_TOPIC, OffsetsReader } from './offsets-reader.ts'
+import type { OutsideOutput } from './outside-output.ts'
 import { oldProducerError, SearchInterrupted } from './search-errors.ts'
 import { recordOf, type SetMembers } from './set-members.ts'
 import type { SourceReader, SourceReadings } from './source-reader.ts'
@@ -26,6 +30,16 @@ interface Round extends SourceReadings {
   readonly timeMs: number
   /** The source's log start offsets from before the readings. */
   readonly starts: readonly number[]
+  /** The first reading of the link's other topics that began after these. */
+  readonly otherReading: number
+}
+
+/** What outlives a search. */
+export interface SearchParts {
+  readonly reader: SourceReader
+  readonly newestCommits: NewestCommits
+  readonly outside: OutsideOutput
+  readonly clock: Clock
 }
 
 export interface SetPartition {
@@ -58,8 +72,12 @@ export class CutSearch {
   #newest: Round | undefined
   #firstFloor: readonly number[] | undefined
   #wasIncomplete = false
+  readonly #outside: OutsideOutput
+  /** Whether the producers from before the search are known. Undefined until a late topic makes them matter. */
+  #knowsProducers: boolean | undefined
 
-  constructor(members: SetMembers, source: SourceCluster, reader: SourceReader, clock: Clock) {
+  constructor(members: SetMembers, source: SourceCluster, { reader, newestCommits, outside, clock }: SearchParts) {
+    this.#outside = outside
     this.#members = members
     this.#source = source
     this.#reader = reader
@@ -78,6 +96,8 @@ export class CutSearch {
       groups: set.groups,
       finder,
       firstLog,
+      newestCommits,
+      onProducer: id => outside.noteProducer(id),
       logsOf: name => logs.get(name),
     })
   }
@@ -114,6 +134,7 @@ export class CutSearch {
             ? `the source has deleted records of ${this.#nameOf(log)} before they were fetched. If Kafka Streams purges that topic, raise repartition.purge.interval.ms`
             : `${this.#nameOf(log)} has a new leader, a node was unresponsive, or the source had compacted or deleted its records before they were fetched`,
         )
+      for (const batch of batches) if (batch[0] === 'data') this.#outside.noteProducer(batch[3])
       const refused = batches.find(batch => !this.#finder.add(log, batch))
       if (!refused) continue
       const error = oldProducerError(refused, this.#nameOf(log))
@@ -126,10 +147,11 @@ export class CutSearch {
     if (this.#finder.size > BATCHES_MAX) throw new SearchInterrupted('the mirrors are far behind the source')
   }
 
-  /** Takes the readings for one cut. Calls must not overlap. */
-  async read(signal: AbortSignal): Promise<void> {
+  /** Takes the readings for one cut. Calls must not overlap. `stop` also ends what goes on after this call. */
+  async read(signal: AbortSignal, stop: AbortSignal): Promise<void> {
     this.needsReadings = false
     await this.#offsets.begin(signal)
+    const knowsProducers = this.#knowsProducers || (await this.#readProducers(signal))
     const timeMs = Math.floor(this.#clock.nowMs())
     const starts = this.#outlines?.map(({ sourceLogStart }) => sourceLogStart) ?? []
     const topics = this.#members.mirrors.map(each => ({
@@ -149,16 +171,32 @@ export class CutSearch {
       if (shrunk >= 0) throw new SearchInterrupted(`the source has lost records of ${this.#nameOf(shrunk)}`)
       before = offsets
     }
+    // A failure counts only now, because the source has responded since.
+    this.#knowsProducers = knowsProducers
+    const otherReading = this.#outside.topics.request(this.#source, stop, this.#clock.nowMs() - timeMs)
     this.#firstFloor ??= readings.floor
-    this.#newest = { ...readings, timeMs, starts }
+    this.#newest = { ...readings, timeMs, starts, otherReading }
     this.#rounds = [...this.#rounds.slice(0, ROUNDS_MAX - 1), this.#newest]
     await this.#offsets.readTo(readings.ends.slice(this.partitions.length), signal)
   }
 
-  /** The next cut, if the mirrors hold the readings of a further round. */
+  async #readProducers(signal: AbortSignal): Promise<boolean | undefined> {
+    const { set, mirrors } = this.#members
+    if (!this.#outside.topics.outside(set).some(({ isLate }) => isLate)) return undefined
+    const ids = await mapAll(mirrors, ({ sourceTopic }) =>
+      this.#source.transactionalProducers(sourceTopic, signal),
+    ).catch(() => undefined)
+    for (const id of ids?.flat() ?? []) this.#outside.noteProducer(String(id))
+    return ids !== undefined
+  }
+
+  /** The next cut, if the link's mirrors hold the readings of a further round. */
   find(previous: CutRecord | undefined): CutRecord | undefined {
-    const lagging = this.#rounds.find(round => this.#laggard(round) >= 0)
-    if (lagging) this.waitingFor = this.#lagText(lagging)
+    const { number, waitsFor } = this.#outside.passed(this.#members.set, { mayLag: this.#knowsProducers !== undefined })
+    const lagging = this.#rounds.find(round => this.#laggard(round) >= 0 || round.otherReading > number)
+    if (lagging && this.#laggard(lagging) >= 0) this.waitingFor = this.#lagText(lagging)
+    else if (lagging && waitsFor !== undefined)
+      this.waitingFor = `the link is checking whether the set's application writes ${waitsFor}, which lags`
     const round = this.#rounds.splice(0, lagging ? this.#rounds.indexOf(lagging) : ROUNDS_MAX).at(-1)
     if (!round) return undefined
     const found = this.#finder.find(round)
@@ -201,7 +239,7 @@ export class CutSearch {
 
   #recordOf(
     { logs, commits, offsets }: Cut,
-    { timeMs, starts, ends }: Round,
+    { timeMs, starts, ends, otherReading }: Round,
     previous: CutRecord | undefined,
   ): CutRecord {
     const empty = recordOf(this.#members, 'cut')
@@ -226,6 +264,9 @@ export class CutSearch {
         }),
       })),
       offsetsEnds: ends.slice(this.partitions.length),
+      others: this.#outside.othersAt(this.#members.set, otherReading, {
+        knowsProducers: this.#knowsProducers === true,
+      }),
     }
   }
 

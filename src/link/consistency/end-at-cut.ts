@@ -18,7 +18,7 @@ import { groupOffsetsStateRecord } from '../state/records/record-codec.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../tasks/groups/plan-group.ts'
-import { type DecisionParts, decideCut, type LogAtCut, openAtCut } from './cut-decision.ts'
+import { assertMayFallBack, type DecisionParts, decideCut, type LogAtCut, openAtCut } from './cut-decision.ts'
 import { OFFSETS_REMEDY } from './cut-report.ts'
 import type { LinkSets } from './link-sets.ts'
 import { damageOf } from './set-members.ts'
@@ -101,7 +101,9 @@ export async function setGroupsToCut(parts: EndingParts, id: MirrorId): Promise<
     return runtime.groupStates.turns.run(group, () => setGroup(parts, record, group, wanted))
   })
   const reason = problems.find(Boolean)
-  if (reason !== undefined) await noteEnding(parts, id, cut, { reason })
+  if (reason === undefined) return
+  assertMayFallBack(record, reason)
+  await noteEnding(parts, id, cut, { reason })
 }
 
 /** The handover can find that the Kafka brokers have lost records. */

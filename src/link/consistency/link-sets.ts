@@ -2,30 +2,32 @@
 import { mapAll } from '../../core/async/bounded-work.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
-import type { Uuid } from '../../core/uuid.ts'
 import { type Condition, condition } from '../../core/vocabulary/health-reasons.ts'
 import type { ConsistencySetView } from '../api/consistency-api.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import type { TaskError } from '../api/statuses.ts'
 import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
+import { takesRecoveryPoints } from '../config/recovery-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import { cutOfMirror, mirrorsInCut } from '../state/cut-visibility.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
-import { isStopping } from '../state/records/mirror-phase.ts'
+import { isRunning, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
+import { choosePoint } from '../tasks/groups/choose-point.ts'
 import { FOREIGN_STATES, type GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { taskErrorOf } from '../tasks/sync-task.ts'
+import { LinkTopics, type LinkWithTopics } from './link-topics.ts'
 import { Outlines } from './outlines.ts'
+import { lagProblem, unprotectedTopics } from './outside-output.ts'
 import { covers, isDecided, membersOf, type SetMembers } from './set-members.ts'
 import { replaceCut, SetTracker } from './set-tracker.ts'
 
 /** The members of a link's runtime that its sets use. */
-export interface LinkWithSets {
-  readonly linkId: Uuid
+export interface LinkWithSets extends LinkWithTopics {
   readonly configs: LinkConfigs
   readonly groupStates: GroupSyncStates
   mirror(mirrorTopic: string): MirrorTopic | undefined
@@ -47,6 +49,9 @@ export class LinkSets {
   readonly #link: LinkWithSets
   readonly #trackers = new Map<string, SetTracker>()
   readonly #seenAbandoned = new WeakSet<CutRecord>()
+  readonly topics: LinkTopics
+  /** The health of every mirror reads it. */
+  readonly #lagProblems = new WeakMap<SetMembers, string | undefined>()
   #term: number | undefined
   #roundDueMs = 0
   /** As of one version of the state, because the health of every mirror reads them. */
@@ -55,6 +60,7 @@ export class LinkSets {
   constructor(parts: EngineParts, link: LinkWithSets) {
     this.#parts = parts
     this.#link = link
+    this.topics = new LinkTopics(parts, link)
     this.outlines = new Outlines(parts, (topicId, partition) => {
       const record = [...parts.desired.mirrorsOfTopic(topicId)].find(({ linkId }) => linkId === link.linkId)
       const running = record && link.mirror(record.mirrorTopic)
@@ -112,7 +118,7 @@ export class LinkSets {
   tracker(set: string): SetTracker {
     if (this.#term !== this.#parts.journal.term) this.#trackers.clear()
     this.#term = this.#parts.journal.term
-    const tracker = this.#trackers.get(set) ?? new SetTracker(this.#parts)
+    const tracker = this.#trackers.get(set) ?? new SetTracker(this.#parts, this.topics)
     this.#trackers.set(set, tracker)
     return tracker
   }
@@ -189,7 +195,9 @@ export class LinkSets {
     }
     const { reason, check, confirmedMs } = this.tracker(set.name)
     const isValid = cut?.phase === 'cut' && covers(cut, members)
-    const problem = members.problem ?? (isValid ? (check?.damage ?? this.groupProblem(set)) : reason)
+    const problem =
+      members.problem ??
+      (isValid ? (check?.damage ?? this.groupProblem(set) ?? this.#lagProblem(members, cut)) : reason)
     if (problem !== undefined) return without('NO_CUT', problem)
     const cutTimeMs = Math.max(cut?.timeMs ?? 0, confirmedMs)
     const times = { cutTimeMs, cutAgeMs: Math.max(0, Math.round(clock.nowMs() - cutTimeMs)) }
@@ -198,6 +206,28 @@ export class LinkSets {
     if (unknown !== undefined) return { state: 'UNKNOWN', reason: unknown, ...times }
     const stalled = `the cut is ${durationText(times.cutAgeMs)} old, because ${cut?.reason ?? reason}`
     return { state: 'CONSISTENT', reason: times.cutAgeMs < STALLED_MS && !cut?.reason ? null : stalled, ...times }
+  }
+
+  /** For a failover of the whole link. */
+  #lagProblem(members: SetMembers, cut: CutRecord): string | undefined {
+    if (!cut.others?.lagging.length) return lagProblem(cut, [])
+    if (!this.#lagProblems.has(members)) {
+      const topics = this.#parts.desired
+        .mirrorsOf(members.linkId)
+        .filter(isRunning)
+        .map(({ mirrorTopic }) => mirrorTopic)
+      const point = takesRecoveryPoints(this.#link.configs)
+        ? choosePoint(this.#parts, this.#link, { topics })
+        : undefined
+      this.#lagProblems.set(
+        members,
+        lagProblem(
+          cut,
+          unprotectedTopics(cut, this.#sets, name => point?.protects(name) === true),
+        ),
+      )
+    }
+    return this.#lagProblems.get(members)
   }
 
   #groupsOf({ groups }: ConsistencySet): string[] {

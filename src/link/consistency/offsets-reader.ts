@@ -4,28 +4,30 @@
  */
 import { partitionForKey } from '../../broker/coordinator/runtime/key-partition.ts'
 import { mapAll } from '../../core/async/bounded-work.ts'
-import { type PartitionEnd, partitionOf } from '../../core/vocabulary/cluster-metadata.ts'
+import { type OffsetSpec, type PartitionEnd, partitionOf } from '../../core/vocabulary/cluster-metadata.ts'
 import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
 import { recordsIn } from '../../kafka/protocol/batches/records-of.ts'
-import { OffsetCommitKey, OffsetCommitValue } from '../../kafka/protocol/coordinator-records/group-01-offset-commit.ts'
-import { decodeRecordKey, decodeRecordValue } from '../../kafka/protocol/coordinator-records/registry.ts'
+import { OffsetCommitValue } from '../../kafka/protocol/coordinator-records/group-01-offset-commit.ts'
+import { decodeRecordValue } from '../../kafka/protocol/coordinator-records/registry.ts'
 import { type IsolationLevel, type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutFinder, OffsetCommit } from './cut-finder.ts'
+import { commitKeyOf, type NewestCommits, type OffsetsLog } from './newest-commits.ts'
 import { outlineOf } from './outlines.ts'
 import { oldProducerError, SearchInterrupted, SetUnfit } from './search-errors.ts'
 import type { ReadTopic, SourceReader } from './source-reader.ts'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 const READ_BYTES = 1 << 20
-/** The record types of offset commits. Both have the same key. */
-const COMMIT_TYPE_MAX = 1
 
 export interface OffsetsReaderOptions {
   readonly source: SourceCluster
   readonly reader: SourceReader
   readonly groups: readonly string[]
   readonly finder: CutFinder
+  readonly newestCommits: NewestCommits
+  /** Takes each producer that commits offsets for one of the groups. */
+  readonly onProducer: (id: string) => void
   /** The finder has one log for each group from this index on. Groups that share a partition use only one of theirs. */
   readonly firstLog: number
   /** The finder's logs of a source topic, by partition. Undefined if it is not in the set. */
@@ -37,7 +39,7 @@ interface ReadPartition {
   readonly leaderEpoch: number
   /**
    * The high watermark when the search began. Another application's open transaction makes each search read the same
-   * older commits, so those must not make the set unfit.
+   * older commits, so only the newest of those counts.
    */
   readonly newFrom: number
   position: number
@@ -71,15 +73,28 @@ export class OffsetsReader {
     if (!topic)
       throw new Error(`the source has no topic ${OFFSETS_TOPIC} yet, or the link may not describe it. ${GRANT}`)
     const partitions = [...new Set(groups.map(group => partitionForKey(group, topic.partitions.length)))]
-    const endsAt = (isolation: IsolationLevel): Promise<Map<number, number>> =>
-      source.listOffsets(OFFSETS_TOPIC, partitions, { spec: 'latest', isolation, signal }).catch(explain)
-    const [starts, ends] = await Promise.all([endsAt('read_committed'), endsAt('read_uncommitted')])
+    const endsAt = (isolation: IsolationLevel, spec: OffsetSpec = 'latest'): Promise<Map<number, number>> =>
+      source.listOffsets(OFFSETS_TOPIC, partitions, { spec, isolation, signal }).catch(explain)
+    const [starts, ends, logStarts] = await Promise.all([
+      endsAt('read_committed'),
+      endsAt('read_uncommitted'),
+      endsAt('read_uncommitted', 'earliest'),
+    ])
     // ListOffsets needs only DESCRIBE, and an idle group would cause no other request that needs READ.
     await mapAll([...starts], ([partition, offset]) =>
       source.readBatches(OFFSETS_TOPIC, partition, { offset, maxBytes: 1, signal }).catch(explain),
     )
     const { offsets, failures } = await source.groupOffsets(groups, signal)
     for (const failure of failures.values()) throw failure
+    const committing = groups.filter(group => offsets.get(group)?.length)
+    await mapAll([...ends], ([partition, endOffset]) => {
+      const own = committing.filter(group => partitionForKey(group, topic.partitions.length) === partition)
+      return this.#assertTransactional(
+        own,
+        { partition, endOffset, startOffset: logStarts.get(partition) ?? 0 },
+        signal,
+      )
+    })
     for (const [group, committed] of offsets)
       finder.addCommitted(
         committed.flatMap(({ topic, partition, offset, metadata }) => {
@@ -93,6 +108,32 @@ export class OffsetsReader {
       leaderEpoch: partitionOf(topic, partition)?.leaderEpoch ?? -1,
       newFrom: ends.get(partition) ?? position,
     }))
+  }
+
+  /** Rejects with SetUnfit unless the newest commit of each of these groups is known to be transactional. */
+  async #assertTransactional(
+    groups: readonly string[],
+    log: Omit<OffsetsLog, 'read'>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { source, newestCommits, onProducer } = this.#options
+    const read = async (offset: number): Promise<Buffer> => {
+      const bytes = await source
+        .readBatches(OFFSETS_TOPIC, log.partition, { offset, maxBytes: READ_BYTES, signal })
+        .catch(explain)
+      signal.throwIfAborted()
+      return bytes
+    }
+    const newest = await newestCommits.find({ ...log, read }, groups)
+    for (const group of groups) {
+      const commit = newest.get(group)
+      if (!commit)
+        throw new SearchInterrupted(
+          `the link has not found the newest commit of the group ${JSON.stringify(group)} in ${OFFSETS_TOPIC}. Let its application commit again`,
+        )
+      if (commit.producerId === undefined) throw Object.assign(plainCommit(group), { isOfBacklog: true })
+      onProducer(commit.producerId)
+    }
   }
 
   /** Takes the high watermarks of `topics`. */
@@ -129,6 +170,7 @@ export class OffsetsReader {
     const { 0: kind, 1: first, 2: end } = batch
     const isMarker = kind === 'commit' || kind === 'abort'
     const commits = isMarker ? [] : this.#commitsIn(cursor, first >= read.newFrom)
+    if (kind === 'data' && commits.length > 0) this.#options.onProducer(batch[3])
     if (kind === 'plain') finder.addCommitted(commits)
     // The partition also has the transactions of other applications.
     else if ((isMarker || commits.length > 0) && !finder.add(log, batch, commits))
@@ -141,9 +183,9 @@ export class OffsetsReader {
     const { groups, logsOf } = this.#options
     const commits: OffsetCommit[] = []
     for (const { key, value, offset: at } of recordsIn(buffer, readBatchHeader(buffer, position))) {
-      if (!key || !value || key.readUInt16BE(0) > COMMIT_TYPE_MAX) continue
-      const { group, topic, partition } = decodeRecordKey(OffsetCommitKey, key)
-      if (!groups.includes(group)) continue
+      const place = commitKeyOf({ key, value })
+      if (!place || !value || !groups.includes(place.group)) continue
+      const { group, topic, partition } = place
       const logs = logsOf(topic)
       if (isNew && !logs) throw outsideTopic(group, topic)
       if (isNew && !isTransactional) throw plainCommit(group)
@@ -168,7 +210,7 @@ const plainCommit = (group: string): SetUnfit =>
   new SetUnfit(
     `the group ${JSON.stringify(group)} commits offsets outside transactions, so it would repeat records. ` +
       'Set processing.guarantee=exactly_once_v2 in Kafka Streams, or remove the group from the set. ' +
-      'If you have reset its offsets, wait a minute instead',
+      'If you have reset its offsets or moved it, let its application commit once instead',
   )
 
 /** The election may have been unclean, and no mirror validates this log. */

@@ -73,6 +73,7 @@ export const recordOf = ({ linkId, set, mirrors }: SetMembers, phase: CutRecord[
   commits: [],
   groups: set.groups.map(group => ({ group, offsets: [] })),
   offsetsEnds: [],
+  others: undefined,
 })
 
 export const isDecided = ({ phase }: CutRecord): boolean => phase === 'ended' || phase === 'abandoned'

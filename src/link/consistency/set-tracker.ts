@@ -4,8 +4,9 @@ import { withDeadline, within } from '../../core/async/time-limit.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
-import { HOLD_KEY } from '../config/consistency-configs.ts'
+import { HOLD_KEY, setsOf } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
@@ -13,7 +14,10 @@ import { cutStateRecord, tombstone } from '../state/records/record-codec.ts'
 import { cutKey } from '../state/records/state-key.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { CutSearch } from './cut-search.ts'
+import type { LinkTopics } from './link-topics.ts'
+import { NewestCommits } from './newest-commits.ts'
 import { OFFSETS_TOPIC } from './offsets-reader.ts'
+import { OutsideOutput } from './outside-output.ts'
 import { SearchInterrupted, SetUnfit } from './search-errors.ts'
 import { boundsIn, covers, cutQueue, damageOf, recordOf, type SetMembers } from './set-members.ts'
 import { SourceReader, UNREPORTED } from './source-reader.ts'
@@ -31,6 +35,7 @@ export interface TrackedLink {
 
 /** A round waits this long for the source. It must also check the logs while the source is down. */
 const READING_WAIT_MS = 1000
+const OTHER_LOGS_WAIT_MS = 200
 /** Readings that are only slow must not hide what the cut waits for. */
 const SILENCE_MS = 5000
 const ROUND_READS_MS_MAX = 120_000
@@ -56,6 +61,8 @@ export class SetTracker {
   heldSinceMs = 0
   /** True if a recheck may find a cut. The caller clears it. */
   isPending = false
+  readonly outside: OutsideOutput
+  readonly #newestCommits = new NewestCommits()
   readonly #parts: TrackerParts
   readonly #reader: SourceReader
   #search: CutSearch | undefined
@@ -74,7 +81,8 @@ export class SetTracker {
   /** The highest log end offset that each partition has reported. */
   readonly #logEnds = new Map<Uuid, number[]>()
 
-  constructor(parts: TrackerParts) {
+  constructor(parts: TrackerParts, topics: LinkTopics) {
+    this.outside = new OutsideOutput(topics)
     this.#parts = parts
     this.#reader = new SourceReader(parts.clock)
   }
@@ -118,7 +126,13 @@ export class SetTracker {
     const { desired, clock } = this.#parts
     const stored = desired.cut(members.linkId, members.set.name)
     if (!this.#search?.isFor(members, link.source)) {
-      this.#search = new CutSearch(members, link.source, this.#reader, clock)
+      this.#search = new CutSearch(members, link.source, {
+        reader: this.#reader,
+        newestCommits: this.#newestCommits,
+        outside: this.outside,
+        clock,
+      })
+      if (stored) this.#newestCommits.resume(stored)
       this.#readError = undefined
       this.#reader.resume(OFFSETS_TOPIC, stored?.offsetsEnds ?? [])
     }
@@ -126,6 +140,7 @@ export class SetTracker {
     const halted = stored?.reason ?? haltOf(members, link.configs)
     const isDue = !link.isRecheck || search.needsReadings
     if (isDue && search.hasBegun && halted === undefined) await this.#read(search, signal)
+    await this.outside.topics.check(link.source, signal, OTHER_LOGS_WAIT_MS)
     const outlines = await link.collect(search.requests)
     this.#compare(search, stored, outlines)
     if (this.check?.damage !== undefined && outlines.some(outline => outline?.cannotRefillCut))
@@ -142,17 +157,20 @@ export class SetTracker {
       throw new SearchInterrupted('a node has not begun to hold the mirrors back. If this lasts, check its log')
     assertWholeHistory(members, all)
     search.add(all)
+    const outsideWrite = this.outside.outsideWrite(members.set, setsOf(desired.link(members.linkId)?.configs))
+    // The search goes on without a cut, because only its readings show that the cause has ended.
+    if (outsideWrite !== undefined && stored) return await this.#release(members, outsideWrite)
     const found = halted === undefined ? search.find(stored) : undefined
     const paused = members.mirrors.find(({ state }) => state === 'PAUSED')
     const isSilent = this.#reading && clock.monotonicMs() - this.#readingSinceMs > SILENCE_MS + this.#reader.periodMs
     const ofSearch = isSilent ? UNREPORTED : search.waitingFor
     const waitingFor = paused ? `the mirror ${paused.mirrorTopic} is paused. Resume it` : ofSearch
-    this.reason = halted ?? (error === undefined ? waitingFor : messageOf(error))
+    this.reason = outsideWrite ?? halted ?? (error === undefined ? waitingFor : messageOf(error))
     const mayFind = this.#reading
       ? clock.monotonicMs() - this.#readingSinceMs < 3 * READING_WAIT_MS
       : search.isPending && error === undefined
     this.isPending = mayFind && halted === undefined && !paused
-    if (!found?.timeMs || this.#unfit) return
+    if (!found?.timeMs || this.#unfit || outsideWrite !== undefined) return
     if (stored) {
       // A search forgets no offset, so only its first cut can lack one.
       if (!this.#checkedSearches.has(search)) assertKeepsOffsets(members, stored, found)
@@ -179,7 +197,7 @@ export class SetTracker {
   /** A slow reading goes on in the background, and only its first round waits for it. */
   async #read(search: CutSearch, stop: AbortSignal): Promise<void> {
     const { clock } = this.#parts
-    const read = (signal: AbortSignal): Promise<void> => search.read(signal)
+    const read = (signal: AbortSignal): Promise<void> => search.read(signal, stop)
     const ended = (error: unknown): void => {
       this.#reading = undefined
       if (search === this.#search) this.#readError = error
@@ -230,7 +248,8 @@ export class SetTracker {
     const stallMsMax = Math.min(FULL_STALL_MS / share, configs.must(HOLD_KEY)) + 2 * this.#reader.periodMs
     if (clock.monotonicMs() - this.#chance.sinceMs < stallMsMax) return
     const oneTopic = mirrors.slice(0, 1).map(({ sourceTopic }) => sourceTopic)
-    const probe = (signal: AbortSignal): Promise<boolean> => source.describeTopics(oneTopic, signal).then(() => true)
+    const probe = (signal: AbortSignal): Promise<boolean> =>
+      source.describeTopics(oneTopic, signal).then(() => true, isRefusal)
     const hasSource =
       !configs.must('cluster.link.paused') && (await withDeadline(clock, SILENCE_MS, probe, stop).catch(() => false))
     const cause =
@@ -287,6 +306,9 @@ export class SetTracker {
     this.#parts.logger.warn('a consistency set has lost its cut', { set: set.name, reason })
   }
 }
+
+/** A source that refuses a request has responded to it. */
+const isRefusal = (error: unknown): boolean => error instanceof SourceError && error.failure === 'authorization'
 
 /** A mirror that began above the source's log start offset lacks state, and parts of transactions. */
 function assertWholeHistory({ mirrors }: SetMembers, outlines: readonly PartitionOutline[]): void {

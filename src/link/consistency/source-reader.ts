@@ -15,7 +15,7 @@ import { SearchInterrupted, SetUnfit } from './search-errors.ts'
 import { type SetMembers, unmirroredProblem } from './set-members.ts'
 
 /** A set with a prefix lists all topics of the source. This bounds the cost of that on a large cluster. */
-const LISTING_PAUSE_MS = { perPartition: 0.5, max: 5000 }
+export const listingPauseMs = (partitions: number): number => Math.min(partitions / 2, 5000)
 const READING_MS_MAX = 30_000
 export const UNREPORTED = 'the source has not reported the end offsets of all partitions'
 
@@ -162,7 +162,7 @@ export class SourceReader {
     )
     if (missing.length > 0) throw new SetUnfit(unmirroredProblem(missing.map(({ name }) => name)))
     const size = all.reduce((sum, { partitions }) => sum + partitions.length, 0)
-    this.#listingDueMs = atMs + Math.min(size * LISTING_PAUSE_MS.perPartition, LISTING_PAUSE_MS.max)
+    this.#listingDueMs = atMs + listingPauseMs(size)
     return all.filter(({ name }) => names.has(name))
   }
 

@@ -5,7 +5,7 @@ import type { Clock } from '../../core/async/clock.ts'
 import { SilenceWatch } from '../../core/silence-watch.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import type { GroupMember } from '../../core/vocabulary/group-members.ts'
-import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
+import { isTransactional, readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
 import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import {
   type ClusterAcls,
@@ -256,6 +256,15 @@ export class FakeSource implements SourceClusterFactory {
       transactionalIdOf: async producerId => {
         if (this.failure) throw new SourceError(this.failure.failure, this.failure.message)
         return this.transactionalIds.get(producerId)
+      },
+      transactionalProducers: async topic => {
+        this.#beforeRequest()
+        if (this.producersError) throw this.producersError
+        const batches = this.topics.get(topic)?.partitions.flatMap(({ batches }) => batches) ?? []
+        return batches
+          .map(bytes => readBatchHeader(bytes, 0))
+          .filter(isTransactional)
+          .map(({ producerId }) => producerId)
       },
       transactionalWriters: async topic => {
         this.#beforeRequest()

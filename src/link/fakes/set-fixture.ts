@@ -60,8 +60,10 @@ export class SetFixture extends EngineFixture {
     writer.write(QUIET_ORDERS, 3)
     writer.write(QUIET_INVOICES, 2, { id: 5, epoch: 0 })
     writer.mark(QUIET_INVOICES, 'commit', { id: 5, epoch: 1 })
-    for (const [group, offset] of Object.entries({ archive: 1001, billing: 1003 }))
-      this.source.groups.set(group, new Map([['orders/0', { offset, metadata: '' }]]))
+    for (const [epoch, [group, offset]] of Object.entries({ archive: 1001, billing: 1003 }).entries()) {
+      writer.write(offsetsPlace(group), [{ ...QUIET_ORDERS, group, offset }], { id: 3, epoch })
+      writer.mark(offsetsPlace(group), 'commit', { id: 3, epoch: epoch + 1 })
+    }
   }
 
   /** A restart then loses only records of the second partitions. */

@@ -75,6 +75,8 @@ export interface ReadableLog {
   /** The offset below which any broker may have compacted the log, or 0. This may read the log. */
   compactedTo(): Promise<number>
   openTransactions(): readonly OpenTransaction[]
+  /** The producers that have state in the log. Absent if the destination does not keep the source's producer ids. */
+  producerIds?(): readonly bigint[]
 }
 
 /** A partition that any Lockstep node mirrors. */

@@ -112,6 +112,8 @@ export interface SourceCluster extends SourceGroups {
   /** The open transactions in these partitions. A source may not support or permit the request. */
   openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters>
+  /** The ids of those writers. Rejects unless every partition is described. */
+  transactionalProducers(topic: string, signal: AbortSignal): Promise<bigint[]>
   /** Undefined if no coordinator lists the producer, as without DESCRIBE on its transactional id. */
   transactionalIdOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>

@@ -29,6 +29,7 @@ import { SyncWrites } from '../state/sync-writes.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import type { ReportOf } from '../tasks/recovery/mirrored-offsets.ts'
 import { RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
 import type { SelectedTopics } from '../tasks/recovery/unmirrored-topics.ts'
 import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
@@ -104,12 +105,8 @@ export class LinkRuntime {
       new RecoveryPoints(parts, {
         linkId: link.linkId,
         configs: () => this.#configs,
-        selectedTopics: (...query) => this.#selectedTopics(...query),
-        reportOf: ({ mirrorTopic, topicId }, partition) => {
-          if (!parts.destination.leads(topicId, partition)) return parts.nodes.reports.of(topicId, partition)
-          const running = this.mirror(mirrorTopic)
-          return running?.topicId === topicId ? running.metrics[partition] : undefined
-        },
+        selectedTopics: (...query) => this.selectedTopics(...query),
+        reportOf: this.reportOf,
       }),
     )
     this.#recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
@@ -128,7 +125,13 @@ export class LinkRuntime {
     this.#mirrorSettings = mirrorSettingsOf(this.#configs)
   }
 
-  #selectedTopics(...[mirrored, { source, signal }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
+  readonly reportOf: ReportOf = ({ mirrorTopic, topicId }, partition) => {
+    if (!this.#parts.destination.leads(topicId, partition)) return this.#parts.nodes.reports.of(topicId, partition)
+    const running = this.mirror(mirrorTopic)
+    return running?.topicId === topicId ? running.metrics[partition] : undefined
+  }
+
+  selectedTopics(...[mirrored, { source, signal }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
     const { linkId, status, configs, health, autoCreation, selection } = this
     if (!status || !createsMirrors(configs, selection)) return undefined
     const list = async (): Promise<string[]> => {

@@ -56,7 +56,7 @@ const elections: Record<string, (fixture: SetFixture) => Promise<unknown>> = {
     fixture.work(8)
     fixture.source.stalled.clear()
   },
-  'offsets 0 to 1 of __consumer_offsets-1': async ({ writer }) => writer.log(COMMITS).truncateTo(0),
+  'offsets 0 to 3 of __consumer_offsets-1': async ({ writer }) => writer.log(COMMITS).truncateTo(0),
   'offsets 0 to 10 of invoices-1': async ({ engine, writer }) => {
     await engine.alterMirrors('west', 'pause', { selection: { names: ['invoices'] }, validateOnly: false })
     writer.log(INVOICES).truncateTo(0)
@@ -106,11 +106,11 @@ test('the cut stays if the source has lost commits of its group while the node w
   fixture.work(5)
   await fixture.pass(5)
   flush(fixture, 'orders', 'invoices')
-  fixture.writer.log(COMMITS).truncateTo(2)
+  fixture.writer.log(COMMITS).truncateTo(4)
   fixture.source.groups.get('billing')?.set('orders/1', { offset: 10, metadata: '' })
   await fixture.start()
   await fixture.pass(10)
-  match(fixture.set.reason ?? '', /has lost offsets 2 to 3 of __consumer_offsets-1/)
+  match(fixture.set.reason ?? '', /has lost offsets 4 to 5 of __consumer_offsets-1/)
   await assertFailsOverAt(fixture, [15, 17])
 })
 
@@ -159,8 +159,9 @@ test("a reset of the group ends the cut only once, although another application'
   fixture.writer.write(COMMITS, [{ ...ORDERS, group: 'other', offset: 1 }], { id: 99, epoch: 0 })
   fixture.work(5)
   fixture.writer.write(COMMITS, [{ ...ORDERS, group: 'billing', offset: 12 }])
+  fixture.work(1)
   await fixture.pass(80)
-  deepEqual([(await fixture.failOver())[0]?.consistency?.isConsistent, fixture.offsetOf()], [true, 12])
+  deepEqual([(await fixture.failOver())[0]?.consistency?.isConsistent, fixture.offsetOf()], [true, 16])
 })
 
 test('a promote keeps the cut until all topics of the set are ready, and stops other topics at once', async t => {

@@ -154,6 +154,7 @@ for (const [name, [cause, reason]] of Object.entries(unfit))
   test(`${name} ends the cut for a minute`, async () => {
     const fixture = await SetFixture.start()
     cause(fixture)
+    fixture.work(1)
     await fixture.pass(55)
     assertNoCut(fixture, reason)
     await fixture.pass(20)

@@ -127,6 +127,10 @@ class SimulatedSourceCluster implements SourceCluster {
     return `application-${producerId}`
   }
 
+  async transactionalProducers() {
+    return []
+  }
+
   async transactionalWriters() {
     return { transactionalIds: [], unnamed: 0 }
   }

@@ -43,11 +43,6 @@ export function alterPartitionRequest(
   }
 }
 
-/**
- * NOT_CONTROLLER about one partition is no sign of an inactive controller: it means that our partition epoch is above
- * the controller's.
- */
-
 /** The state after the change; a refused one echoes what was asked. */
 export function alteredPartitions(
   changes: readonly IsrChange[],

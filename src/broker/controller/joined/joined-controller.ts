@@ -225,6 +225,7 @@ export class JoinedController implements Controller {
     const response = await this.#forwarding.change(
       AlterPartitionApi,
       version => alterPartitionRequest(changes, { broker, version }),
+      // NOT_CONTROLLER about one partition only means that its epoch here is above the controller's.
       REPEATABLE,
     )
     return alteredPartitions(changes, response).map(change => explained(change, CLUSTER_ACTION))

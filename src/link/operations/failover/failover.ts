@@ -42,7 +42,9 @@ export async function failOver(
   const link = requireLink(context, request.link)
   const { linkId } = link
   const { validateOnly, isDrill } = request
-  if (request.useRecoveryPoint && request.useLatestOffsets) throw linkError('FAILOVER_OPTIONS_CONFLICT', {})
+  if (request.useRecoveryPoint && request.useLatestOffsets)
+    throw linkError('FAILOVER_OPTIONS_CONFLICT', { other: 'the recovery point' })
+  if (request.requireCut && request.useLatestOffsets) throw linkError('FAILOVER_OPTIONS_CONFLICT', { other: 'the cut' })
   if (isDrill) await syncBeforeDrill(context, linkId)
   const topics = selectedTopics(context, link, request)
   const missing = request.together ? topics.find(topic => !context.desired.mirror(linkId, topic)) : undefined
@@ -53,6 +55,7 @@ export async function failOver(
   const compared =
     validateOnly && !isDrill ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS }) : []
   const plan = await planned
+  const setOf = request.requireCut ? await previewSets(context, linkId, { plans: plan.mirrors }) : undefined
 
   const phases = new Phases(context.clock)
   const errors = new Map<string, unknown>()
@@ -67,7 +70,7 @@ export async function failOver(
         if (!own) throw context.changes.notFound({ linkId, mirrorTopic: missing ?? mirrorTopic })
         results.set(
           mirrorTopic,
-          await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own }),
+          await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own, setOf }),
         )
       } catch (error) {
         errors.set(mirrorTopic, error)
@@ -125,7 +128,7 @@ export async function previewReports(context: StopContext, preview: Preview): Pr
   })
   const [observed, setOf] = await Promise.all([
     observeGroups(context, topics, plan.previews),
-    previewSets(context, linkId, { ...preview, topics: [...stops.keys()] }),
+    previewSets(context, linkId, { ...preview, plans: plan.mirrors }),
   ])
   const reports = new Map(stops)
   for (const [index, { record, stop }] of topics.entries())

@@ -6,10 +6,10 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { VisibleEnd } from '../../../core/vocabulary/visible-end.ts'
-import { array, int32, int64, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { array, int32, int64, list, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { TransactionId } from '../../ports/index.ts'
-import { known, long, optionalLong, optionalString } from './stored-fields.ts'
+import { known, long, optional, optionalLong, optionalString } from './stored-fields.ts'
 
 const phases = ['holding', 'cut', 'ended', 'abandoned'] as const
 
@@ -57,6 +57,18 @@ export interface CutRecord {
   readonly groups: readonly { readonly group: string; readonly offsets: readonly CutOffset[] }[]
   /** The ends of the groups' partitions of `__consumer_offsets`. No mirror would notice that the source has lost them. */
   readonly offsetsEnds: readonly (PartitionEnd & { readonly partition: number })[]
+  /** Undefined in a cut of release 0.5.0, which has checked neither the other topics nor the groups' older commits. */
+  readonly others: OtherTopics | undefined
+}
+
+/** The link's topics outside the set. All but these have everything that was written before the cut's commits. */
+export interface OtherTopics {
+  /** The source has reported that no transactional producer of the set has written these. */
+  readonly lagging: readonly string[]
+  /** That is unknown for these. */
+  readonly unchecked: readonly string[]
+  /** A mirror with a higher serial is newer than the cut. */
+  readonly lastSerial: number
 }
 
 /** How a failover has ended one topic of a set. It is a field of the mirror's record. */
@@ -113,6 +125,7 @@ const table = message({
       }),
     ),
     offsetsEnds: array(struct({ partition: int32(), offset: long(), leaderEpoch: int32() }), { tag: 0 }),
+    others: optional(struct({ lagging: list(string), unchecked: list(string), lastSerial: long() }), { tag: 1 }),
   },
 })
 

@@ -26,6 +26,8 @@ export interface FailoverRecord {
   readonly sync: { readonly problem: string | undefined } | undefined
   /** Undefined if the link takes no recovery points. */
   readonly recovery: FailoverRecoveryRecord | undefined
+  /** Undefined unless the topic belongs to a consistency set. */
+  readonly set: PlannedSet | undefined
   readonly groups: readonly FailoverGroup[]
   /** The number of groups that did not fit into the record. */
   readonly omittedGroups: number
@@ -39,6 +41,17 @@ export interface FailoverRecord {
   readonly warnings: readonly Warning[]
   /** The warnings about the whole request. Each of its topics has them, and a report shows them once. */
   readonly requestWarnings: readonly Warning[]
+}
+
+export interface PlannedSet {
+  /** The failover waits instead of falling back. */
+  readonly requiresCut: boolean
+  /** Describes a write of the set's producers outside the set. */
+  readonly outsideWrite: string | undefined
+  /** The lagging source topics outside the set whose output a fallback would not repeat either. */
+  readonly unprotected: readonly string[]
+  /** Lists the request's mirrors outside the set that the cut says nothing about. */
+  readonly unread: string
 }
 
 /** Some topics, as a message lists them, and the time after which they may lack records. */
@@ -214,6 +227,10 @@ export const failoverFields = struct({
       resets: array(struct({ partition: int32(), offset: long() })),
       resetCount: int32(),
     }),
+  ),
+  set: optional(
+    struct({ requiresCut: bool(), outsideWrite: optionalString(), unprotected: list(string), unread: string() }),
+    {},
   ),
   omittedGroups: int32(),
   partitions: array(

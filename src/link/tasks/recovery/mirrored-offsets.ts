@@ -26,7 +26,11 @@ const NOTHING: PartitionEnd = { offset: 0, leaderEpoch: -1 }
 const reaches = (mirrored: PartitionEnd, end: PartitionEnd): boolean =>
   end.offset === 0 || (end.offset <= mirrored.offset && end.leaderEpoch <= mirrored.leaderEpoch)
 
+/** Resolves to the offset below which a log counts, or to 0 if that is below `wanted`. */
+type ReadEnd = (record: MirrorRecord, partition: number, wanted: number) => Promise<number>
+
 export class MirroredOffsets {
+  readonly #readEnd: ReadEnd
   readonly #parts: Parts
   readonly #reportOf: ReportOf
   /** By record, because a truncation, a failure or a restore replaces it. Index = partition. */
@@ -34,14 +38,15 @@ export class MirroredOffsets {
   /** By topic id. It outlasts the reports, which end with a stop or with their node. Index = partition. */
   readonly #validatedEpochs = new Map<Uuid, number[]>()
 
-  constructor(parts: Parts, reportOf: ReportOf) {
+  constructor(parts: Parts, reportOf: ReportOf, readEnd?: ReadEnd) {
+    this.#readEnd = readEnd ?? ((...of) => this.#read(...of))
     this.#parts = parts
     this.#reportOf = reportOf
   }
 
   /** Sends no request. */
   contains(record: MirrorRecord, ends: readonly PartitionEnd[]): boolean {
-    return ends.every((end, partition) => reaches(this.#heldIn(record, partition), end))
+    return ends.every((end, partition) => reaches(this.#knownIn(record, partition), end))
   }
 
   /** Reads the logs that are not known to hold all of these ends. Never rejects. */
@@ -57,7 +62,7 @@ export class MirroredOffsets {
       if (missing.length === 0 || record.failures.some(failure => failure.partition === partition)) return
       // A validation can truncate the log, so the epoch must be read first.
       const leaderEpoch = this.#validatedEpoch(record, partition)
-      const offset = await this.#read(record, partition, Math.min(...missing.map(end => end.offset))).catch(() => 0)
+      const offset = await this.#readEnd(record, partition, Math.min(...missing.map(end => end.offset))).catch(() => 0)
       const before = known[partition] ?? NOTHING
       if (leaderEpoch > before.leaderEpoch || (leaderEpoch === before.leaderEpoch && offset > before.offset))
         known[partition] = { offset, leaderEpoch }
@@ -66,7 +71,7 @@ export class MirroredOffsets {
 
   /** The partitions that are not known to hold their ends. Undefined if one of them cannot reach its end at present. */
   lacking(record: MirrorRecord, ends: readonly PartitionEnd[]): number[] | undefined {
-    const partitions = [...ends.entries()].filter(([partition, end]) => !reaches(this.#heldIn(record, partition), end))
+    const partitions = [...ends.entries()].filter(([partition, end]) => !reaches(this.#knownIn(record, partition), end))
     const isValid = ([partition, end]: [number, PartitionEnd]): boolean =>
       end.leaderEpoch <= this.#validatedEpoch(record, partition) &&
       !record.failures.some(failure => failure.partition === partition)
@@ -96,7 +101,7 @@ export class MirroredOffsets {
       if (!topicIds.has(topicId)) this.#validatedEpochs.delete(topicId)
   }
 
-  #heldIn(record: MirrorRecord, partition: number): PartitionEnd {
+  #knownIn(record: MirrorRecord, partition: number): PartitionEnd {
     if (record.state !== 'STOPPED') return this.#known.get(record)?.[partition] ?? NOTHING
     const point = record.stopPoints.find(each => each.partition === partition)
     if (point?.openTransactions !== 0) return NOTHING

@@ -51,7 +51,16 @@ async function endsIfDeleted(
   { source, signal, includesUnreplicated }: SourceEndsQuery,
   error: unknown,
 ): Promise<readonly PartitionEnd[]> {
-  const isUnknown = includesUnreplicated && error instanceof SourceError && error.failure === 'unknown-topic'
-  if (isUnknown && (await source.describeTopics([sourceTopic], signal)).length === 0) return []
+  if (includesUnreplicated && (await isDeleted(sourceTopic, { source, signal }, error))) return []
   throw error
 }
+
+/** True if a read of the topic's ends has failed because the source no longer has it. */
+export const isDeleted = async (
+  topic: string,
+  { source, signal }: Pick<SourceEndsQuery, 'source' | 'signal'>,
+  error: unknown,
+): Promise<boolean> =>
+  error instanceof SourceError &&
+  error.failure === 'unknown-topic' &&
+  (await source.describeTopics([topic], signal)).length === 0

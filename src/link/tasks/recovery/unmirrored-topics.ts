@@ -30,10 +30,14 @@ export const unmirroredIdsOf = (rounds: readonly RecoveryRound[]): Uuid[] => [
 /** Stands for the topics of a listing that has not succeeded. */
 export const UNLISTED: Uuid = idOf('')
 
+export const UNLISTED_NAME = '(source topics that could not be listed)'
+
+export const unmirroredName = (sourceTopic: string): string => `${sourceTopic} (no mirror)`
+
 export class UnmirroredTopics {
   readonly #selected: SelectedTopics
   /** They are not stored, so a new coordinator learns them from the source. */
-  readonly #names = new Map<Uuid, string>([[UNLISTED, '(source topics that could not be listed)']])
+  readonly #names = new Map<Uuid, string>([[UNLISTED, UNLISTED_NAME]])
 
   constructor(selected: SelectedTopics) {
     this.#selected = selected
@@ -44,7 +48,7 @@ export class UnmirroredTopics {
     return this.#selected(mirrored, query)?.then(async names => {
       const isNew = names.some(name => !this.#names.has(idOf(name)))
       const written = await mapAll(names, async name => {
-        this.#names.set(idOf(name), `${name} (no mirror)`)
+        this.#names.set(idOf(name), unmirroredName(name))
         const read = query.source.topicEnds(name, { includesUnreplicated: true, signal: query.signal })
         const isEmpty = await read.then(
           ({ ends }) => ends.every(({ offset }) => offset === 0),

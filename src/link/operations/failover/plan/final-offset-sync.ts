@@ -12,6 +12,7 @@ import { groupsOf } from '../../../runtime/group-rounds.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import { type FailoverGroup, factsOf, newGroup } from '../../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
+import type { OffsetPreviews } from '../../../tasks/groups/choose-point.ts'
 import { groupKinds } from '../../../tasks/groups/group-kinds.ts'
 import {
   type GroupComparison,
@@ -27,7 +28,7 @@ import { placeText, rewindReason, skipReason } from '../../../tasks/groups/plan-
 import { localMirrors, sourcePartitions } from '../../../tasks/groups/synced-topics.ts'
 import { groupOffsetViews, recordedView } from '../../../views/group-view.ts'
 import { checkGroupOffsets } from '../../stop/check-group-offsets.ts'
-import { isRewindable, type OffsetPreviews } from './plan-recovery.ts'
+import { isRewindable } from './plan-recovery.ts'
 
 type Context = Pick<
   OperationContext,

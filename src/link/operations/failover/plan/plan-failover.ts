@@ -6,9 +6,10 @@ import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { coded } from '../../../../core/vocabulary/warnings.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
-import type { FailoverRecord, PlannedPartition } from '../../../state/records/failover-record.ts'
+import type { FailoverRecord, PlannedPartition, PlannedSet } from '../../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
+import type { OffsetPreviews, RecoveryRequest } from '../../../tasks/groups/choose-point.ts'
 import { partitionReportOf } from '../../../views/lag-view.ts'
 import type { AlterMirrorsRequest } from '../../mirrors/mirror-request.ts'
 import { leftBehindByFailover } from '../../mirrors/topics-left-behind.ts'
@@ -17,7 +18,8 @@ import type { StopContext } from '../../stop/stop-mirror.ts'
 import { keepsRetention, readSourceRetention } from '../../stop/stop-retention.ts'
 import { type FinalSync, lastSync, previewOffsetsForFailover, syncOffsetsForFailover } from './final-offset-sync.ts'
 import { findOmittedPartitions } from './omitted-partitions.ts'
-import { type OffsetPreviews, planRecovery, type RecoveryPlan, type RecoveryRequest } from './plan-recovery.ts'
+import { planRecovery, type RecoveryPlan } from './plan-recovery.ts'
+import { planSets } from './plan-sets.ts'
 import { schemaFindings, suggestProgressTopics, unrewoundWarnings } from './plan-warnings.ts'
 import { selectedCreations } from './unfinished-creations.ts'
 
@@ -68,6 +70,7 @@ export async function planFailover(
       context.nodes.reports.readWriters(topics.flatMap(topic => context.desired.mirror(linkId, topic)?.topicId ?? [])),
   ])
   const recovery = await planRecovery(context, linkId, { ...request, previews: sync.previews })
+  const setOf = await planSets(context, linkId, request, recovery)
   const unrewound = unrewoundWarnings(context, link, request, recovery)
   const checks = [unrewound, ...(validateOnly ? [suggestProgressTopics(context, linkId, topics)] : []), ofSchemas]
   const uncreated = creations.filter(
@@ -87,7 +90,7 @@ export async function planFailover(
       }),
     }
   }
-  const plan = planOf(context, { linkId, topics, sync, recovery }, record => ({
+  const plan = planOf(context, { linkId, topics, sync, recovery, setOf }, record => ({
     ...warningsNow().of(record),
     sync: sync.groups.has(record.mirrorTopic) ? { problem: sync.problem } : undefined,
     schemas,
@@ -103,8 +106,9 @@ export async function planFailoverOfLink(
 ): Promise<FailoverPlan> {
   const { linkId } = link
   const recovery = await planRecovery(context, linkId, { topics, previews })
+  const setOf = await planSets(context, linkId, { topics }, recovery)
   const sync = { ...lastSync(context, link, topics), previews }
-  return planOf(context, { linkId, topics, sync, recovery }, () => ({
+  return planOf(context, { linkId, topics, sync, recovery, setOf }, () => ({
     sync: undefined,
     schemas: undefined,
     warnings: [],
@@ -117,11 +121,12 @@ interface Findings {
   readonly topics: readonly string[]
   readonly sync: FinalSync
   readonly recovery: RecoveryPlan | undefined
+  readonly setOf: (record: MirrorRecord) => PlannedSet | undefined
 }
 
 function planOf(
   context: StopContext,
-  { linkId, topics, sync, recovery }: Findings,
+  { linkId, topics, sync, recovery, setOf }: Findings,
   checked: (record: MirrorRecord) => Pick<FailoverRecord, 'sync' | 'schemas' | 'warnings' | 'requestWarnings'>,
 ): FailoverPlan {
   const timeMs = context.clock.nowMs()
@@ -130,6 +135,7 @@ function planOf(
     timeMs,
     recovery: recovery?.of(record),
     groups: [...(sync.groups.get(record.mirrorTopic)?.values() ?? [])],
+    set: setOf(record),
     omittedGroups: 0,
     partitions: sync.previews ? [] : plannedPartitions(context, record, recovery?.point.timeMs),
     notes: [],

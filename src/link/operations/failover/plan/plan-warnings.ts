@@ -9,9 +9,10 @@ import type { FailoverRecord } from '../../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
 import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
+import type { RecoveryRequest } from '../../../tasks/groups/choose-point.ts'
 import { isFollowedProgress } from '../../../tasks/recovery/recovery-points.ts'
 import { uncoveredGroupWarnings } from '../../../tasks/recovery/uncovered-groups.ts'
-import { isRewindable, type RecoveryPlan, type RecoveryRequest } from './plan-recovery.ts'
+import { isRewindable, type RecoveryPlan } from './plan-recovery.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>
 

@@ -10,7 +10,7 @@ import type { FailoverGroup, FailoverRecord } from '../../../state/records/failo
 import type { MirrorRecord, StopPointRecord } from '../../../state/records/mirror-record.ts'
 import { splitTransactionsOf } from '../../../views/recovery-view.ts'
 import type { ActionResult } from '../../stop/mirror-positions.ts'
-import { recoveryWarnings } from './recovery-warnings.ts'
+import { outsideWarnings, recoveryWarnings } from './recovery-warnings.ts'
 
 export interface FailoverFacts {
   readonly record: MirrorRecord
@@ -54,6 +54,7 @@ function withFindings(facts: FailoverFacts, failover: FailoverRecord, ofStop: re
   const warnings = [
     ...failover.warnings.filter(isLoss),
     ...(recovery ? recoveryWarnings({ record, recovery, groups, retentionBytesAtRisk, isPreview }) : []),
+    ...(usesCut(set) && failover.set ? outsideWarnings(failover.set, all) : []),
     ...failover.notes,
     ...ofStop,
     ...(sync ? syncWarnings(facts, sync.problem, groups) : []),

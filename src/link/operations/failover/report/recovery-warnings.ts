@@ -4,7 +4,12 @@ import { durationText } from '../../../../core/duration-text.ts'
 import { listed } from '../../../../core/listed.ts'
 import { coded, type Warning } from '../../../../core/vocabulary/warnings.ts'
 import { REWIND_KEY } from '../../../config/recovery-configs.ts'
-import type { FailoverGroup, FailoverRecoveryRecord, GroupFact } from '../../../state/records/failover-record.ts'
+import type {
+  FailoverGroup,
+  FailoverRecoveryRecord,
+  GroupFact,
+  PlannedSet,
+} from '../../../state/records/failover-record.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { pointText } from '../../../tasks/recovery/round-list.ts'
 import { NAMED_OFFSETS_MAX } from '../../../tasks/recovery/uncovered-groups.ts'
@@ -145,5 +150,22 @@ function latestWarning({ recovery, isPreview }: RecoveredTopic, risk: string): s
   return (
     `Groups keep their latest offsets, which are ${durationText(rewindMs)} newer than the recovery point. ` +
     `The limit is ${durationText(rewindMaxMs)} (${REWIND_KEY}). ${cause} ${risk}${remedy}`
+  )
+}
+
+/** The bounds of the recovery point also apply to the groups that a cut sets. */
+export function outsideWarnings({ unprotected, unread }: PlannedSet, groups: readonly FailoverGroup[]): Warning[] {
+  const names = listed(
+    groups.flatMap(({ group, facts }) => (facts.includes('inSet') ? group : [])),
+    NAMED_OFFSETS_MAX,
+  )
+  if (names === '') return []
+  return coded(
+    'GROUPS_NOT_REWOUND',
+    unprotected.length > 0 &&
+      `These topics outside the consistency set lack records from before its cut: ${listed(unprotected)}. ` +
+        `If the groups (${names}) write them without a transaction, their output may be missing.`,
+    unread !== '' &&
+      `The link has not compared these mirrors with the cut: ${unread}. If the groups (${names}) write them, their output may be missing.`,
   )
 }

@@ -1,5 +1,5 @@
 /** Estimates what a group has processed at the source after the last commit that the link has read. Pure. */
-import type { SyncedOffset } from '../plan/plan-recovery.ts'
+import type { SyncedOffset } from '../../../tasks/groups/choose-point.ts'
 
 interface SourceEnd {
   readonly offset: number

@@ -17,13 +17,13 @@ import {
 } from '../../../state/records/failover-record.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { inWaves } from '../../../tasks/group-waves.ts'
+import { type OffsetPreviews, type SyncedOffset, syncedOffsets } from '../../../tasks/groups/choose-point.ts'
 import { kindOf } from '../../../tasks/groups/group-kinds.ts'
 import { FOREIGN_STATES } from '../../../tasks/groups/group-sync-states.ts'
 import { placeText } from '../../../tasks/groups/plan-group.ts'
 import { NAMED_OFFSETS_MAX } from '../../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../../views/lag-view.ts'
 import { HAS_MEMBERS } from '../plan/final-offset-sync.ts'
-import { type OffsetPreviews, type SyncedOffset, syncedOffsets } from '../plan/plan-recovery.ts'
 import { estimateRepeats } from './estimate-repeats.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
@@ -60,7 +60,9 @@ export async function observeGroups(
   const [first] = topics
   if (!first) return []
   const { linkId } = first.record
-  const byTopic = (of?: OffsetPreviews) => Map.groupBy(syncedOffsets(context, linkId, of), ({ own }) => own.topic)
+  const link = context.runtime(linkId)
+  const byTopic = (of?: OffsetPreviews) =>
+    Map.groupBy(link ? syncedOffsets(context, link, of) : [], ({ own }) => own.topic)
   const stored = byTopic()
   const current = previews ? byTopic(previews) : stored
   const all = topics.map(topic => groupsOf(topic, { stored, current }))

@@ -1,0 +1,269 @@
+/**
+ * Follows the topics of a link for its consistency sets, because an application can have output that its set does not
+ * list. It reads their ends at the source after each cut's transactions have ended, and notes when the mirrors have
+ * those records and who has written them. All sets of the link share the readings.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { mapAll } from '../../core/async/bounded-work.ts'
+import { withDeadline, within } from '../../core/async/time-limit.ts'
+import type { Uuid } from '../../core/uuid.ts'
+import type { PartitionEnd, TopicEnds } from '../../core/vocabulary/cluster-metadata.ts'
+import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
+import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
+import type { SourceCluster } from '../ports/index.ts'
+import { isEstablished, isFollowing } from '../state/records/mirror-phase.ts'
+import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import type { EngineParts } from '../tasks/engine-parts.ts'
+import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { replicatedEnd } from '../tasks/groups/plan-group.ts'
+import { MirroredOffsets, type ReportOf } from '../tasks/recovery/mirrored-offsets.ts'
+import { isDeleted } from '../tasks/recovery/source-ends.ts'
+import { type SelectedTopics, UNLISTED_NAME } from '../tasks/recovery/unmirrored-topics.ts'
+import { listingPauseMs } from './source-reader.ts'
+
+type Parts = Pick<EngineParts, 'desired' | 'destination' | 'clock'>
+
+export interface LinkWithTopics {
+  readonly linkId: Uuid
+  readonly groupStates: Pick<GroupSyncStates, 'points'>
+  readonly reportOf: ReportOf
+  readonly selectedTopics: SelectedTopics
+}
+
+interface Query {
+  readonly source: SourceCluster
+  readonly signal: AbortSignal
+}
+
+interface Reading {
+  readonly number: number
+  /** On the clock of the readings. */
+  readonly atMs: number
+  /** Undefined if they could not be read. */
+  readonly ends: readonly PartitionEnd[] | undefined
+}
+
+/** A source topic that the link mirrors or selects. */
+export class LinkTopic {
+  readonly name: string
+  /** Undefined if the topic has no mirror, or was recreated. */
+  record: MirrorRecord | undefined
+  /** The newest reading whose records the mirror has. */
+  mirroredTo = 0
+  /** The later readings, the oldest first. */
+  pending: Reading[] = []
+  /** No cut waits for a late topic. The source is asked for its producers instead. */
+  isLate = false
+  /** The producers of a late topic after a reading. They are undefined if the source keeps failing to describe them. */
+  described: { readonly after: Reading; readonly producers: ReadonlySet<bigint> | undefined } | undefined
+  failingSinceMs: number | undefined
+  /** The producers in the mirror's logs. Index = partition. */
+  readonly producers: (readonly bigint[])[] = []
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** The newest reading for which no cut has to wait. */
+  get passed(): number {
+    return Math.max(this.mirroredTo, this.isLate ? (this.described?.after.number ?? 0) : 0)
+  }
+}
+
+/** How long a cut waits for a topic outside its set. */
+const WAIT_MS = 10_000
+const READ_MS = 5000
+const PENDING_MAX = 24
+
+export class LinkTopics {
+  /** The last complete reading, and the highest serial of a mirror at its beginning. */
+  last = { number: 0, lastSerial: 0 }
+  readonly #parts: Parts
+  readonly #link: LinkWithTopics
+  readonly #mirrored: MirroredOffsets
+  #topics = new Map<string, LinkTopic>()
+  #begun = 0
+  #requested = 0
+  #reading: Promise<void> | undefined
+  #checking: Promise<void> | undefined
+  #begunMs = Number.NEGATIVE_INFINITY
+  #pauseMs = 0
+  #timeoutMs = READ_MS
+  /** It advances only with the readings, so that the loss of the source makes no topic late. */
+  #clockMs = 0
+
+  constructor(parts: Parts, link: LinkWithTopics) {
+    this.#parts = parts
+    this.#link = link
+    this.#mirrored = new MirroredOffsets(parts, link.reportOf, (...of) => this.#readLog(...of))
+  }
+
+  outside(set: ConsistencySet): LinkTopic[] {
+    return [...this.#topics.values()].filter(({ name }) => !selectsTopic(set, name))
+  }
+
+  /** Returns the number of a reading that begins after this call. `tookMs` is how long the set's own readings took. */
+  request(source: SourceCluster, stop: AbortSignal, tookMs: number): number {
+    this.#requested = this.#begun + 1
+    this.#timeoutMs = Math.max(READ_MS, 2 * tookMs)
+    this.#readIfDue(source, stop)
+    return this.#requested
+  }
+
+  /** Begins a requested reading, and compares the mirrors with the earlier ones. Never rejects. */
+  async check(source: SourceCluster, stop: AbortSignal, waitMs: number): Promise<void> {
+    this.#readIfDue(source, stop)
+    const lacking = [...this.#topics.values()].filter(({ pending }) => pending.length > 0)
+    if (lacking.length === 0) return
+    const { clock } = this.#parts
+    this.#checking ??= within(
+      mapAll(lacking, topic => this.#check(topic)),
+      clock,
+      READ_MS,
+    )
+      .catch(() => {})
+      .then(() => {
+        this.#checking = undefined
+      })
+    await within(this.#checking, clock, waitMs).catch(() => {})
+  }
+
+  /** Notes the producers of the records that have arrived since the last reading. Never rejects. */
+  async readProducers(): Promise<void> {
+    const records = [...this.#topics.values()].flatMap(({ record }) => record ?? []).filter(isEstablished)
+    await mapAll(records, record =>
+      mapAll([...record.startOffsets.keys()], partition => this.#readLog(record, partition, Infinity).catch(() => 0)),
+    )
+  }
+
+  #readIfDue(source: SourceCluster, stop: AbortSignal): void {
+    const sinceMs = this.#parts.clock.monotonicMs() - this.#begunMs
+    if (this.#reading || this.#requested <= this.#begun || sinceMs < this.#pauseMs) return
+    this.#begunMs = this.#parts.clock.monotonicMs()
+    this.#clockMs += Math.min(sinceMs, WAIT_MS / 4)
+    this.#reading = this.#read({ source, signal: stop }).finally(() => {
+      this.#reading = undefined
+    })
+  }
+
+  /** Never rejects. */
+  async #read(query: Query): Promise<void> {
+    const { desired } = this.#parts
+    const { linkId, groupStates } = this.#link
+    const begun = { number: ++this.#begun, lastSerial: desired.lastSerial }
+    const sets = setsOf(desired.link(linkId)?.configs)
+    const isWanted = (name: string): boolean => sets.some(set => !selectsTopic(set, name))
+    const mirrors = groupStates.points.members().filter(({ sourceTopic }) => isWanted(sourceTopic))
+    const records = new Map(mirrors.map(record => [record.sourceTopic, record]))
+    const found = await this.#readEnds([...records.keys()], isWanted, query)
+    const topics = [...found].map(([name, read]) => {
+      const topic = this.#topics.get(name) ?? new LinkTopic(name)
+      const record = records.get(name)
+      topic.record = record && (!read || isSameTopicId(read.topicId, record.sourceTopicId)) ? record : undefined
+      topic.pending = [
+        ...topic.pending.slice(0, PENDING_MAX),
+        { number: begun.number, atMs: this.#clockMs, ends: read?.ends },
+      ]
+      this.#compare(topic)
+      const waitMs = record && !isFollowing(record) ? 1 : WAIT_MS
+      topic.isLate ||= this.#clockMs - (topic.pending[0]?.atMs ?? Infinity) >= waitMs
+      return topic
+    })
+    this.#topics = new Map(topics.map(topic => [topic.name, topic]))
+    this.#mirrored.keepOnly(new Set(mirrors.map(({ topicId }) => topicId)))
+    this.#pauseMs = listingPauseMs(found.values().reduce((sum, read) => sum + (read?.ends.length ?? 0), 0))
+    this.last = begun
+    await this.#describe(
+      topics.filter(({ isLate }) => isLate),
+      query,
+    )
+  }
+
+  /** Also reads the topics that auto-create selects. A deleted topic has no entry, and an unread one has no value. */
+  async #readEnds(
+    names: readonly string[],
+    isWanted: (name: string) => boolean,
+    { source, signal: stop }: Query,
+  ): Promise<Map<string, TopicEnds | undefined>> {
+    const found = new Map<string, TopicEnds | undefined>([[UNLISTED_NAME, undefined]])
+    const mirrored = new Set(this.#parts.desired.mirrorsOf(this.#link.linkId).map(({ sourceTopic }) => sourceTopic))
+    const readAll = async (signal: AbortSignal): Promise<void> => {
+      const read = async (name: string): Promise<void> => {
+        found.set(name, undefined)
+        try {
+          found.set(name, await source.topicEnds(name, { includesUnreplicated: true, signal }))
+        } catch (error) {
+          if (await isDeleted(name, { source, signal }, error).catch(() => false)) found.delete(name)
+        }
+      }
+      const readSelected = async (): Promise<void> => {
+        const selected = (await this.#link.selectedTopics(mirrored, { source, signal })) ?? []
+        found.delete(UNLISTED_NAME)
+        await Promise.all(selected.filter(isWanted).map(read))
+      }
+      await Promise.allSettled([...names.map(read), readSelected()])
+    }
+    await withDeadline(this.#parts.clock, this.#timeoutMs, readAll, stop).catch(() => {})
+    return found
+  }
+
+  async #describe(topics: readonly LinkTopic[], { source, signal: stop }: Query): Promise<void> {
+    if (topics.length === 0) return
+    const readings = new Map(topics.map(topic => [topic, topic.pending.at(-1)]))
+    const found = new Map<LinkTopic, ReadonlySet<bigint>>()
+    const describeAll = (signal: AbortSignal) =>
+      Promise.allSettled(
+        topics.map(async topic => {
+          const { producers, after } = topic.described ?? {}
+          const ends = readings.get(topic)?.ends
+          if (producers && ends && isDeepStrictEqual(ends, after?.ends)) found.set(topic, producers)
+          else if (ends) found.set(topic, new Set(await source.transactionalProducers(topic.name, signal)))
+        }),
+      )
+    await withDeadline(this.#parts.clock, this.#timeoutMs, describeAll, stop).catch(() => {})
+    for (const [topic, after] of readings) {
+      const producers = found.get(topic)
+      topic.failingSinceMs = producers ? undefined : (topic.failingSinceMs ?? this.#clockMs)
+      // A source that is just being lost fails too, and its last checked cut must then stay.
+      if (after && this.#clockMs - (topic.failingSinceMs ?? -Infinity) >= WAIT_MS)
+        topic.described = { after, producers }
+    }
+  }
+
+  async #check(topic: LinkTopic): Promise<void> {
+    if (topic.record)
+      await this.#mirrored.refresh(
+        topic.record,
+        topic.pending.flatMap(({ ends }) => (ends ? [ends] : [])),
+      )
+    this.#compare(topic)
+  }
+
+  #compare(topic: LinkTopic): void {
+    const { record, pending } = topic
+    const reached = pending.findLast(({ ends }) =>
+      record && ends ? this.#mirrored.contains(record, ends) : ends?.every(({ offset }) => offset === 0),
+    )
+    if (!reached) return
+    topic.mirroredTo = reached.number
+    topic.pending = pending.slice(pending.indexOf(reached) + 1)
+    topic.isLate &&= this.#clockMs - reached.atMs >= WAIT_MS / 2
+    if (!topic.isLate) topic.failingSinceMs = undefined
+  }
+
+  /** An open transaction does not matter here: it is another application's, or its producer is reported. */
+  async #readLog(record: MirrorRecord, partition: number, wanted: number): Promise<number> {
+    const { destination } = this.#parts
+    const own = destination.replication ? undefined : await destination.openNodeLog(record.topicId, partition)
+    const log = own ?? (await destination.openLog(record.topicId, partition))
+    const state = log.state()
+    const producers = this.#topics.get(record.sourceTopic)?.producers ?? []
+    producers[partition] = log.producerIds?.() ?? []
+    // Two sets would otherwise wait for each other's cuts.
+    if (state.visibleEnd !== undefined) return state.logEndOffset
+    const end = replicatedEnd(state)
+    if (end < wanted) return 0
+    await own?.flush()
+    return end
+  }
+}

@@ -1,0 +1,234 @@
+/** A set is consistent only on evidence, and what its definition lacks is protected as it would be without the set. */
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { SETS_KEY } from '../config/consistency-configs.ts'
+import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
+import { offsetsPlace } from '../fakes/source-writer.ts'
+
+const ALERTS = { topic: 'alerts', partition: 1 }
+const ALL = ['orders', 'invoices', 'alerts']
+
+async function withAlerts(t: TestContext, configs: Record<string, string> = {}): Promise<SetFixture> {
+  const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '2000', ...configs })
+  t.after(() => fixture.engine.stop())
+  await fixture.mirror('alerts')
+  await fixture.pass(5)
+  equal(fixture.set.state, 'CONSISTENT')
+  return fixture
+}
+
+/** The job's second transaction processes 5 orders, and raises an alert for each. */
+function raiseAlerts(fixture: SetFixture, { inTransaction = true, place = ALERTS } = {}): void {
+  fixture.writer.write(place, 5, inTransaction ? { id: 7, epoch: 1 } : undefined)
+  fixture.work(5)
+  if (inTransaction) fixture.writer.mark(place, 'commit', { id: 7, epoch: 2 })
+}
+
+async function restart(fixture: SetFixture): Promise<void> {
+  for (const { logs } of fixture.cluster.topics.values()) for (const log of logs) log.flushedOffset = log.logEndOffset
+  await fixture.start()
+}
+
+const outcomeOf = async (fixture: SetFixture, topics = ALL) => [
+  (await fixture.failOver({}, topics))[0]?.consistency?.isConsistent,
+  fixture.offsetOf(),
+]
+
+for (const inTransaction of [true, false])
+  for (const [seconds, isConsistent] of [
+    [4, true],
+    [20, false],
+  ] as const)
+    for (const restarts of [false, true])
+      test(`output that lags outside the set for ${seconds} s is repeated (transaction: ${inTransaction}, restart: ${restarts})`, async t => {
+        const fixture = await withAlerts(t)
+        fixture.source.stalled.add('alerts')
+        raiseAlerts(fixture, { inTransaction })
+        await fixture.pass(seconds)
+        equal(fixture.set.state, isConsistent ? 'CONSISTENT' : 'NO_CUT')
+        fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+        if (restarts) await restart(fixture)
+        await fixture.pass(40)
+        deepEqual(await outcomeOf(fixture), [isConsistent, 10])
+      })
+
+test('a write outside the set is reported with the new entry, which brings the cut back', async t => {
+  const fixture = await withAlerts(t)
+  raiseAlerts(fixture)
+  for (const seconds of [2, 120]) {
+    await fixture.pass(seconds)
+    equal(fixture.set.state, 'NO_CUT')
+  }
+  const [, entry] = /producer 7 also writes alerts, .* to (\{.*\})$/.exec(fixture.set.reason ?? '') ?? []
+  const change = { name: SETS_KEY, operation: 'SET', value: `{"sets":[${entry}]}` } as const
+  await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
+  await fixture.pass(10)
+  deepEqual(await outcomeOf(fixture), [true, 15])
+})
+
+test('a failover sees a write outside the set that arrived with the last fetch', async t => {
+  const fixture = await withAlerts(t)
+  raiseAlerts(fixture)
+  await fixture.source.deliver()
+  deepEqual(await outcomeOf(fixture), [false, 10])
+})
+
+test("a service that writes the set's input and another topic in one transaction is reported", async t => {
+  const fixture = await withAlerts(t)
+  fixture.writer.write(ALERTS, 1, { id: 30, epoch: 0 })
+  await fixture.pass(3)
+  fixture.writer.write(ORDERS, 1, { id: 30, epoch: 0 })
+  await fixture.pass(2)
+  match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
+})
+
+test('a new coordinator finds unfetched output of a producer that has gone quiet', async t => {
+  const fixture = await withAlerts(t)
+  fixture.source.stalled.add('alerts')
+  for (const place of [ALERTS, INVOICES]) fixture.writer.write(place, 1, { id: 30, epoch: 0 })
+  for (const place of [ALERTS, INVOICES]) fixture.writer.mark(place, 'commit', { id: 30, epoch: 1 })
+  await fixture.pass(2)
+  await restart(fixture)
+  await fixture.pass(20)
+  match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
+})
+
+test("another application's records and open transaction do not delay the cut", async t => {
+  const fixture = await withAlerts(t)
+  fixture.writer.write(ALERTS, 2, { id: 30, epoch: 0 })
+  fixture.work(5)
+  await fixture.pass(2)
+  deepEqual(await outcomeOf(fixture), [true, 15])
+})
+
+test('a set that fails over without a lagging mirror keeps its cut, and names its groups', async t => {
+  const fixture = await withAlerts(t)
+  fixture.source.stalled.add('alerts')
+  raiseAlerts(fixture, { inTransaction: false })
+  await fixture.pass(20)
+  deepEqual(fixture.ends('visibleEnd'), [15, 17])
+  const [row] = await fixture.failOver()
+  deepEqual([row?.consistency?.isConsistent, fixture.offsetOf()], [true, 15])
+  match(textsOf(row?.warnings).join(), /before its cut: alerts\. If the groups \(archive, billing\).*may be missing/)
+})
+
+test('the set is consistent again once the other mirror has caught up, or is beyond the rewind limit', async t => {
+  for (const catchesUp of [true, false]) {
+    const fixture = await withAlerts(t, { 'consumer.offset.rewind.max.ms': '30000' })
+    fixture.source.stalled.add('alerts')
+    raiseAlerts(fixture, { inTransaction: false })
+    await fixture.pass(40)
+    match(fixture.set.reason ?? '', /lacks records of alerts/)
+    if (catchesUp) fixture.source.stalled.clear()
+    else fixture.work(1)
+    await fixture.pass(6)
+    equal(fixture.set.state, 'CONSISTENT')
+    const [row] = await fixture.failOver({}, ALL)
+    deepEqual(
+      [row?.consistency?.isConsistent, /may be missing/.test(textsOf(row?.warnings).join())],
+      [true, !catchesUp],
+    )
+  }
+})
+
+test('a lagging mirror whose producers are unknown keeps the set from being consistent', async t => {
+  const fixture = await withAlerts(t)
+  fixture.source.producersError = new SourceError('authorization', 'denied')
+  fixture.source.stalled.add('alerts')
+  raiseAlerts(fixture)
+  await fixture.pass(30)
+  match(fixture.set.reason ?? '', /alerts, and the link could not check/)
+  equal((await fixture.failOver())[0]?.consistency?.isConsistent, false)
+})
+
+test('a cut waits for output in a new partition of another topic', async t => {
+  const fixture = await withAlerts(t)
+  fixture.source.stalled.add('alerts')
+  fixture.source.growTopic('alerts', 3)
+  raiseAlerts(fixture, { place: { topic: 'alerts', partition: 2 } })
+  await fixture.pass(4)
+  deepEqual(await outcomeOf(fixture), [true, 10])
+})
+
+test('two sets of a link do not wait for each other', async t => {
+  const { sets } = JSON.parse(withSet()[SETS_KEY])
+  const fixture = await withAlerts(t, {
+    [SETS_KEY]: JSON.stringify({ sets: [...sets, { name: 'alarms', topics: ['alerts'], groups: [] }] }),
+  })
+  raiseAlerts(fixture, { inTransaction: false })
+  await fixture.pass(2)
+  const rows = await fixture.failOver({}, ALL)
+  deepEqual(
+    rows.map(row => [row.consistency?.isConsistent, row.partitions[1]?.stopOffset]),
+    [
+      [true, 15],
+      [true, 17],
+      [true, 5],
+    ],
+  )
+})
+
+test('a plain commit counts until the group commits in a transaction, however old and buried it is', async t => {
+  const fixture = await withAlerts(t)
+  const commit = (group: string, count: number) =>
+    fixture.writer.write(offsetsPlace('billing'), Array(count).fill({ ...ORDERS, group, offset: 10 }))
+  commit('billing', 1)
+  for (let batch = 0; batch < 7; batch++) commit('other', 500)
+  for (const restarts of [false, true]) {
+    if (restarts) await restart(fixture)
+    await fixture.pass(100)
+    equal(fixture.set.state, 'NO_CUT')
+    match(fixture.set.reason ?? '', /"billing" commits offsets outside transactions/)
+  }
+  fixture.work(1)
+  await fixture.pass(20)
+  deepEqual(await outcomeOf(fixture), [true, 11])
+})
+
+test('a plain commit while no node runs ends the stored cut', async t => {
+  const fixture = await withAlerts(t)
+  fixture.writer.write(offsetsPlace('billing'), [{ ...ORDERS, group: 'billing', offset: 10 }])
+  await restart(fixture)
+  await fixture.pass(4)
+  equal(fixture.set.state, 'NO_CUT')
+})
+
+test('a failover that requires the cut refuses a set without one, and takes the other topics', async t => {
+  const fixture = await withAlerts(t)
+  raiseAlerts(fixture)
+  await fixture.pass(3)
+  for (const validateOnly of [true, false]) {
+    const rows = await fixture.failOver({ requireCut: true, validateOnly }, ALL)
+    deepEqual(
+      rows.map(row => row.errorName),
+      ['MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP', undefined],
+    )
+    match(rows[0]?.errorMessage ?? '', /also writes alerts.*without --require-cut/)
+  }
+  equal((await outcomeOf(fixture))[0], false)
+})
+
+for (const consents of [false, true])
+  test(`an accepted failover that requires the cut waits for ${consents ? 'consent to fall back' : 'a client to leave its group'}`, async t => {
+    const fixture = await withAlerts(t, { 'consumer.offset.sync.ms': '600000' })
+    fixture.cluster.groups.set('billing', {
+      ...fixture.cluster.groups.get('billing'),
+      offsets: new Map(),
+      hasMembers: true,
+    })
+    match(
+      (await fixture.failOver({ requireCut: true }))[0]?.errorMessage ?? '',
+      /a client has joined.*without --require-cut/,
+    )
+    await restart(fixture)
+    await fixture.pass(20)
+    if (consents) await fixture.failOver()
+    else Object.assign(fixture.cluster.groups.get('billing') ?? {}, { hasMembers: false })
+    await fixture.pass(20)
+    deepEqual(
+      fixture.engine.describeFailover('west').rows.map(row => row.consistency?.isConsistent),
+      [!consents, !consents],
+    )
+  })
