@@ -25,7 +25,7 @@ function emit(): void {
   })
 }
 
-/** Modules of the last release that have moved. The package has no `exports` map, so any file can be imported. */
+/** Earlier paths of the REST client and of the engine's types, which programs used before `dist/admin` existed. */
 const MOVED: Readonly<Record<string, string>> = {
   'cli/event-stream': 'admin/event-stream',
   'cli/pause': 'admin/pause',

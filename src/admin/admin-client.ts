@@ -23,7 +23,7 @@ import { type PollOptions, pollUntil } from './poll-until.ts'
 import { cutoverPath, linkPath, mirrorPath, mirrorsPath, topicPath, verificationPath } from './resource-paths.ts'
 import { type CallOptions, type ClientOptions, type Endpoint, RestClient } from './rest-client.ts'
 import { isAway } from './rest-failure.ts'
-import { startMirrorAction } from './start-mirror-action.ts'
+import { startMirrorAction, withStoredResults } from './start-mirror-action.ts'
 import { selectionBody, type TopicSelection } from './topic-selection.ts'
 import { type WaitOptions, waitForMirrors } from './wait-for-mirrors.ts'
 
@@ -197,7 +197,11 @@ export class AdminClient {
     const isUnit = 'together' in options && options.together === true
     const send = (some?: readonly string[]) =>
       this.#sendAction(link, action, isUnit ? topics : (some ?? topics), options)
-    return await startMirrorAction({ action, send, list: () => this.listMirrors(link) }, { deadlineMs, onUnavailable })
+    const rows = await startMirrorAction(
+      { action, send, list: () => this.listMirrors(link) },
+      { deadlineMs, onUnavailable },
+    )
+    return action === 'failover' ? await withStoredResults(rows, () => this.describeFailover(link)) : rows
   }
 
   async #sendAction(

@@ -30,7 +30,26 @@ const isUnfinished = (row: AlterRow): boolean => hasError(row, 'MIRROR_BUSY')
 
 /** The same for a result of `startMirrorAction`, in which that error has become a warning. */
 export const isStillRunning = (row: AlterRow): boolean =>
-  isUnfinished(row) || (row.warnings ?? []).some(text => RELEASED_MESSAGES.MIRROR_BUSY.test(text))
+  isUnfinished(row) ||
+  (row.warning_codes
+    ? lacksResult(row) && !row.warnings.includes(RESPONSE_LOST)
+    : (row.warnings ?? []).some(text => RELEASED_MESSAGES.MIRROR_BUSY.test(text)))
+
+/** True if the action was accepted, but has not finished or has lost its response. */
+export const lacksResult = (row: AlterRow): boolean =>
+  row.warning_codes?.includes('ACTION_PENDING') === true && row.partitions.length === 0
+
+/** Takes the missing results of a failover from its stored report, as far as that has them and can be read. */
+export async function withStoredResults(
+  rows: AlterRow[],
+  readReport: () => Promise<{ readonly data: readonly AlterRow[] }>,
+): Promise<AlterRow[]> {
+  if (!rows.some(lacksResult)) return rows
+  const { data } = await readReport().catch(() => ({ data: [] }))
+  const stored = new Map(data.map(row => [row.mirror_topic_name, row]))
+  // The end of one topic also changes the result of the others in its consistency set.
+  return rows.map(row => (row.error_code ? row : (stored.get(row.mirror_topic_name) ?? row)))
+}
 
 /** An unreachable remote cluster is a refusal: the operator has to decide on a failover. */
 const isInterrupted = (row: AlterRow): boolean =>

@@ -1,6 +1,6 @@
 /** The command line tried end to end against a REST server with a fake engine: outputs, prompts and exit codes. */
 
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
@@ -219,6 +219,30 @@ test('failover --wait follows the topics until they are STOPPED', async () => {
   const result = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west', '--wait=5'])
   strictEqual(result.code, 0)
   match(result.err, /^orders: STOPPED\nStop the clients .*\n$/)
+})
+
+test('failover --wait prints the warnings of a failover that has needed a retry', async t => {
+  const engine = new FakeEngine()
+  const row = {
+    mirrorTopicName: 'orders',
+    errorCode: null,
+    errorMessage: null,
+    lags: [],
+    partitions: [],
+    openTransactions: 0,
+  }
+  engine.mirrors = [fakeMirror('orders', { status: 'STOPPED' })]
+  engine.rows = [{ ...row, errorCode: 50003, errorName: 'MIRROR_BUSY', errorMessage: 'not finished' }]
+  const finished = { ...row, warnings: coded('GROUPS_NEED_RESET', 'Reset billing to 100.') }
+  const reports = [
+    { timeMs: null, rows: [] },
+    { timeMs: 1, rows: [finished] },
+  ]
+  t.mock.method(engine, 'describeFailover', () => reports.shift())
+  const { code, out, err } = await lockstep(engine, ['mirror', 'failover', 'orders', '--link', 'west', '--wait=5'])
+  strictEqual(code, 0)
+  match(out + err, /Reset billing to 100/)
+  doesNotMatch(out + err, /not finished/)
 })
 
 test('an error of the node goes to stderr with its hint and exit code 1', async () => {

@@ -368,6 +368,8 @@ export interface FailoverView {
   /** When the last of the topics stopped. Null if there is none. */
   readonly timeMs: number | null
   readonly rows: readonly AlterMirrorRow[]
+  /** The topics whose failover is accepted but has not finished, if there are any. */
+  readonly unfinished?: readonly string[]
 }
 
 export interface DeleteLinkReport {

@@ -1,8 +1,10 @@
 /** A failover estimates what it cannot know, and its report outlasts the response. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { silentLogger } from '../../core/logger.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 
@@ -173,4 +175,63 @@ test('a check that ends after the stop is unknown in the stored report until it 
   const [row] = await response
   match(textsOf(row?.warnings).join(), /^These source topics stay behind: refunds/)
   deepEqual(storedRows(fixture)[0]?.warnings, row?.warnings)
+})
+
+test("a rewind does not change the estimate of a group's pace", async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  fixture.write('orders', 1000)
+  await fixture.pass(65)
+  fixture.loseSource()
+  for (const validateOnly of [true, false])
+    deepEqual(countsOf(await fixture.failOver({ validateOnly }))['billing'], [300, 300])
+})
+
+const obstacles = {
+  'its commit is refused': async ({ process }: RecoveryFixture) =>
+    process.failNext('commit group offsets', new Error('no coordinator')),
+  'the link stops syncing it meanwhile': ({ engine }: RecoveryFixture) =>
+    engine.alterLinkConfigs('west', [{ name: 'consumer.offset.sync.enable', operation: 'SET', value: 'false' }], {
+      validateOnly: false,
+    }),
+}
+for (const [cause, happen] of Object.entries(obstacles))
+  test(`the report has the offset to which a group must be reset if ${cause}`, async () => {
+    const fixture = await withLostOutput()
+    fixture.process.failNext('flush', new Error('the disk is busy'))
+    await fixture.failOver()
+    deepEqual(fixture.engine.describeFailover('west').unfinished, ['invoices', 'orders'])
+    await happen(fixture)
+    fixture.process.failNext('flush', undefined)
+    await fixture.pass(30)
+    const text = textsOf(storedRows(fixture)[1]?.warnings).join()
+    match(text, /could not set their offsets.*"archive" to 1002 in partition 0, "billing" to 100 in partition 1/)
+    doesNotMatch(text, /Groups resume from/)
+  })
+
+test('a long error of the source does not block a failover', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.failure = { failure: 'tcp', message: 'é'.repeat(40_000) }
+  equal((await fixture.failOver()).errorMessage, null)
+})
+
+test('the stored report says that a topic which was left behind has a mirror now', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.addTopic('refunds', 1)
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { pattern: '.*' }, validateOnly: false })
+  await fixture.pass(5)
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  match(textsOf(storedRows(fixture)[0]?.warnings).join(), /stay behind: refunds.*the link has mirrored refunds\./)
+})
+
+test('the deletion of a link that the reconciler finishes logs the warnings of its failover', async t => {
+  const fixture = await withLostOutput()
+  const warn = t.mock.method(silentLogger, 'warn')
+  fixture.process.failNext('hand over', new Error('no controller'))
+  await rejects(fixture.engine.deleteLink('west', { force: true, validateOnly: false }))
+  fixture.process.failNext('hand over', undefined)
+  await fixture.pass(30)
+  deepEqual(fixture.engine.listLinks(), [])
+  match(warn.mock.calls.map(call => call.arguments[0]).join(), /"billing" to 100 in partition 1/)
 })

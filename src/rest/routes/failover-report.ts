@@ -18,7 +18,7 @@ export function failoverReportRoutes(app: RestApp, context: RestContext): void {
     request => {
       const base = admitWhenReady(context, request, [describeCluster])
       const link = `${base}/links/${segment(request.params.link_name)}`
-      const { timeMs, rows } = context.engine.describeFailover(request.params.link_name)
+      const { timeMs, rows, unfinished } = context.engine.describeFailover(request.params.link_name)
       const data = rows.map(row => alterData(row, { self: `${link}/mirrors`, withPartitions: false }))
       const { lost, repeated, risks } = failoverSummary(data)
       return {
@@ -27,6 +27,7 @@ export function failoverReportRoutes(app: RestApp, context: RestContext): void {
         time_ms: timeMs,
         summary: { lost, repeated, findings: [...setOutcomes(data, timeMs ?? 0), ...risks].map(({ full }) => full) },
         data,
+        ...(unfinished && { unfinished_topics: [...unfinished] }),
       } satisfies FailoverReportData
     },
   )

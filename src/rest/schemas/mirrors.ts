@@ -272,5 +272,7 @@ export const FailoverReportData = item('KafkaFailoverReportData', {
   summary: Type.Object({ lost: Type.String(), repeated: Type.String(), findings: Type.Array(Type.String()) }),
   /** For each mirror that a failover has stopped, the row of that failover's response. */
   data: Type.Array(AlterMirrorsData),
+  /** Present while a failover is accepted but has not finished. These topics have no row yet. */
+  unfinished_topics: Type.Optional(Type.Array(Type.String())),
 })
 export type FailoverReportData = Static<typeof FailoverReportData>

@@ -14,6 +14,8 @@ testHistories('applications that restart at a cut count every input exactly once
     'stored cuts',
     'consistent failovers',
     'exports',
+    'cuts of faulty sets',
+    'fallbacks of faulty sets',
     'fallbacks',
     'kills during a failover',
     'cuts after an old producer or a power loss',

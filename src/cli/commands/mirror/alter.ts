@@ -1,5 +1,6 @@
 /** `lockstep mirror promote`, `failover` and the other mirror actions: confirm, run, print and optionally wait. */
 
+import { lacksResult, withStoredResults } from '../../../admin/start-mirror-action.ts'
 import {
   type MirrorAction,
   type MirrorActionOptions,
@@ -55,7 +56,18 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     }
     if (!dryRun) await confirmAction(context, action, options, () => request({ validateOnly: true }))
     const startMs = performance.now()
-    const rows = await request({ validateOnly: dryRun, retryTimeoutMs: dryRun ? undefined : timeoutMs })
+    const response = await request({ validateOnly: dryRun, retryTimeoutMs: dryRun ? undefined : timeoutMs })
+    // The summary has the next step, and a line for each topic would push it off the screen.
+    const isQuiet = action === 'failover' && showsSummary(context, options.details)
+    const names = accepted(response).map(row => row.mirror_topic_name)
+    const waitForAll = async (): Promise<void> => {
+      if (timeoutMs !== undefined && !dryRun && names.length > 0)
+        await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet })
+    }
+    // A failover that needs a retry has its warnings only once it has finished.
+    const waited = action === 'failover' && response.some(lacksResult) ? waitForAll() : undefined
+    await waited?.catch(() => {})
+    const rows = waited ? await withStoredResults(response, () => context.admin.describeFailover(link)) : response
     if (dryRun) announceDryRun(context)
     if (dryRun) printRecopies(context, rows)
     if (action === 'truncate-and-restore')
@@ -64,11 +76,7 @@ export function mirrorActionCommand(action: MirrorAction): CommandAction<Options
     else printAlterRows(context, rows, dryRun)
     const history = dryRun ? historyRefusal(rows, options) : undefined
     if (history !== undefined) printWarnings(context, [`${history}.`])
-    // The summary has the next step, and a line for each topic would push it off the screen.
-    const isQuiet = action === 'failover' && showsSummary(context, options.details)
-    const names = accepted(rows).map(row => row.mirror_topic_name)
-    if (timeoutMs !== undefined && !dryRun && names.length > 0)
-      await waitUntil(context, names, { link, action, timeoutMs, startMs, isQuiet })
+    await (waited ?? waitForAll())
     if (mirrorActions[action].movesClients && !dryRun && names.length > 0 && !isQuiet)
       printNextStep(context, wait !== undefined)
     const refusal = refusalText(rows)

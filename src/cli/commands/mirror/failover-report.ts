@@ -1,5 +1,6 @@
 /** `lockstep mirror failover-report`, and the output of `lockstep mirror failover`. */
 import { isStillRunning } from '../../../admin/start-mirror-action.ts'
+import { listed } from '../../../core/listed.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import { type SetOutcome, setOutcomes, withoutSetWarnings } from '../../../rest/text/consistency-text.ts'
 import { estimateText, hadStopped } from '../../../rest/text/failover-text.ts'
@@ -20,10 +21,7 @@ const AWAIT_END = 'The failover has not finished. Move the clients only once its
 
 /** A client that joins a group of a set too early keeps the failover from setting its offsets. */
 const lastStep = (rows: readonly AlterRow[], sets: readonly SetOutcome[]): string =>
-  rows.some(row => isStillRunning(row) || row.warning_codes?.includes('ACTION_PENDING')) ||
-  sets.some(set => set.isUnfinished)
-    ? AWAIT_END
-    : MOVE_CLIENTS
+  rows.some(isStillRunning) || sets.some(set => set.isUnfinished) ? AWAIT_END : MOVE_CLIENTS
 
 const detailsCommand = (link: string): string => `lockstep mirror failover-report --link ${link} --details`
 
@@ -68,8 +66,14 @@ function printDetails(context: CommandContext, rows: readonly AlterRow[], atMs: 
 }
 
 export const showFailoverReport: CommandAction<Options> = async (context, _args, { link, details }) => {
-  const { time_ms: timeMs, data: rows } = await context.admin.describeFailover(link)
-  if (context.format !== 'human') return printData(context, { time_ms: timeMs, topics: rows })
+  const { time_ms: timeMs, data: rows, unfinished_topics: unfinished } = await context.admin.describeFailover(link)
+  if (context.format !== 'human')
+    return printData(context, { time_ms: timeMs, topics: rows, ...(unfinished && { unfinished_topics: unfinished }) })
+  if (timeMs === null && unfinished)
+    return printText(
+      context.terminal,
+      `The failover has not finished for ${listed(unfinished)}. lockstep mirror describe shows what it waits for.`,
+    )
   if (timeMs === null) return printText(context.terminal, `No mirror topic of link "${link}" is failed over.`)
   const headline = `Failed over ${counted(rows.length, 'topic')} of link "${link}" by ${dateText(timeMs)} UTC.`
   const sets = setOutcomes(rows, timeMs)
@@ -77,7 +81,7 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
     return printFailoverSummary(context, rows, {
       headline,
       sets,
-      next: lastStep(rows, sets),
+      next: unfinished ? AWAIT_END : lastStep(rows, sets),
       details: detailsCommand(link),
     })
   printText(context.terminal, `${headline}\n`)

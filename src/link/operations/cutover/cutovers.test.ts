@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textsOf } from '../../../core/vocabulary/warnings.ts'
+import { coded, textsOf } from '../../../core/vocabulary/warnings.ts'
 import { buildEndMarker } from '../../../kafka/protocol/batches/control-batch.ts'
 import type { CutoverRequest } from '../../api/cutover-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
@@ -53,6 +53,29 @@ test('a cutover blocks, drains, syncs and promotes, and a repeated request retur
   deepEqual(await begin(fixture), result)
   deepEqual(await fixture.engine.cutovers.abort('west'), result)
   deepEqual(fixture.source.admin.acls, block)
+})
+
+test("a cutover and its promote keep the handover's warnings across a kill", async () => {
+  const fixture = new EngineFixture()
+  const open = fixture.cluster.destination.bind(fixture.cluster)
+  const warnings = coded('PRODUCERS_AT_RISK', 'producer 7 is not reset')
+  fixture.cluster.destination = process => {
+    const adapter = open(process)
+    const prepare: typeof adapter.handOver.prepare = async request => ({
+      ...(await adapter.handOver.prepare(request)),
+      warnings,
+    })
+    return { ...adapter, handOver: { ...adapter.handOver, prepare } }
+  }
+  await mirroring({}, fixture)
+  fixture.process.planCrashAt('hand over', 'before')
+  await begin(fixture)
+  await run(fixture, 4)
+  ok(fixture.process.killed)
+  await fixture.start()
+  await run(fixture, 4)
+  match(fixture.engine.describeMirror('west', 'orders').reason ?? '', /producer 7 is not reset/)
+  match(textsOf(view(fixture).warnings).join(), /orders: producer 7 is not reset/)
 })
 
 test('a completed cutover names the topics that a DENY keeps read-only on this cluster', async () => {

@@ -31,6 +31,7 @@ import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { finalReports, previewReports } from '../failover/failover.ts'
 import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
 import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
+import { storedReport } from '../failover/report/stored-report.ts'
 import {
   assertStoppable,
   type FailoverOptions,
@@ -195,6 +196,8 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     if (left) context.logger.warn(lockedWarning(left), { link: link.name })
     const open = openTopics(context, link)
     if (open.length > 0) throw linkError('LINK_HAS_MIRRORS', { link: link.name, topics: open })
+    // The report goes with the link, and no request waits for a deletion that the reconciler finishes.
+    for (const { code, message } of ofStops) context.logger.warn(message, { link: link.name, code })
     await context.linkChanges.remove(linkId, () => deletionRecords(context, link))
     context.logger.info('link deleted', { link: link.name })
   })
@@ -226,11 +229,18 @@ async function failOverAll(
     mirrorTopic,
     await ensureStopped(context, { linkId, mirrorTopic }, { alone: true, phases, plan: own }),
   ]
+  // An earlier attempt of the deletion has stopped these.
+  const stopped = context.desired
+    .mirrorsOf(linkId)
+    .filter(
+      ({ state, failover }) => state === 'STOPPED' && failover && failover.timeMs >= (link.deletingSinceMs ?? Infinity),
+    )
+    .filter(({ mirrorTopic }) => !topics.includes(mirrorTopic))
   const reports = isPreview
     ? await previewReports(context, { linkId, plan, stops: new Map(await mapAll(running, preview)) })
     : finalReports(context, new Map(await mapAll([...plan.mirrors], stop)))
-  return await warningsByTopic(running, async ({ mirrorTopic }) => {
-    const report = reports.get(mirrorTopic) ?? NO_RESULT
+  return await warningsByTopic([...stopped, ...running], async mirror => {
+    const report = reports.get(mirror.mirrorTopic) ?? storedReport(context, mirror)
     return [...(report.warnings ?? []), ...coded('SPLIT_TRANSACTIONS', ...splitWarning(report))]
   })
 }

@@ -17,7 +17,7 @@ import {
   string,
   struct,
 } from '../../../kafka/protocol/schema/field.ts'
-import { long, optional, optionalLong, optionalString, storedWarnings } from './stored-fields.ts'
+import { long, optional, optionalLong, optionalString, optionalText, storedWarnings } from './stored-fields.ts'
 
 export interface FailoverRecord {
   /** When the failover was planned. */
@@ -83,18 +83,14 @@ export interface FailoverRecoveryRecord {
   readonly setsOffsets: boolean
   /** This mirror keeps records that the source has deleted. */
   readonly trailsLogStart: boolean
-  /** Where the source's partitions ended after the last offset sync. */
-  readonly endsAtSync: { readonly timeMs: number; readonly offsets: readonly number[] } | undefined
 }
 
-/** What is known of one group in one topic. The plan finds the first three, and the run finds the others. */
+/** What is known of one group in one topic. The plan finds the first two, and the run finds the others. */
 export type GroupFact =
   /** An open transaction at the source has a newer commit. */
   | 'commitPending'
   /** The last sync left a partition to a client of this cluster. */
   | 'wasForeign'
-  /** The sync before `endsAtSync` has read its commits. */
-  | 'readAtSync'
   /** The link has synced an offset of it, so the recovery point applies. */
   | 'synced'
   /** It belongs to the topic's consistency set. */
@@ -115,6 +111,8 @@ export type GroupFact =
   | 'unplaced'
   /** It resumes after its commit at the recovery point. */
   | 'cannotReturn'
+  /** No client owns its offset, but the failover has not lowered it. */
+  | 'stuck'
   /** It could not be read on this cluster. */
   | 'unread'
 
@@ -127,7 +125,7 @@ export interface FailoverGroup {
   readonly facts: readonly GroupFact[]
   readonly repeatedRecords?: number | undefined
   readonly estimatedRepeats?: number | undefined
-  /** The first offsets to which the operator must reset the group, because a client of this cluster owns them. */
+  /** The first offsets to which the operator must reset the group, because the failover could not. */
   readonly resets: readonly { readonly partition: number; readonly offset: number }[]
   readonly resetCount: number
 }
@@ -190,7 +188,7 @@ const laggingTopics = optional(struct({ names: string(), sinceMs: float64() }), 
 
 export const failoverFields = struct({
   timeMs: float64(),
-  sync: optional(struct({ problem: optionalString() }), {}),
+  sync: optional(struct({ problem: optionalText() }), {}),
   recovery: optional(
     struct({
       choice: optional(recoveryChoiceFields, {}),
@@ -206,7 +204,6 @@ export const failoverFields = struct({
       omitsUnreplicated: bool(),
       setsOffsets: bool(),
       trailsLogStart: bool(),
-      endsAtSync: optional(struct({ timeMs: float64(), offsets: list(float64) }), {}),
     }),
     {},
   ),
@@ -229,7 +226,7 @@ export const failoverFields = struct({
     }),
   ),
   set: optional(
-    struct({ requiresCut: bool(), outsideWrite: optionalString(), unprotected: list(string), unread: string() }),
+    struct({ requiresCut: bool(), outsideWrite: optionalText(), unprotected: list(string), unread: string() }),
     {},
   ),
   omittedGroups: int32(),

@@ -72,6 +72,17 @@ export const stringMap = (options: Options = {}): Stored<ReadonlyMap<string, str
 /** A string field holds 32,767 bytes, and a character takes at most three. */
 const MESSAGE_LENGTH_MAX = 10_000
 
+const shortened = (text: string): string =>
+  text.length > MESSAGE_LENGTH_MAX ? `${text.slice(0, MESSAGE_LENGTH_MAX)}…` : text
+
+/** For a message of any length. */
+export const optionalText = (): Optional<string> =>
+  converted(
+    string({ nullable: '0+', default: null }),
+    value => value ?? undefined,
+    (value?: string) => (value === undefined ? null : shortened(value)),
+  )
+
 /** A code of a later release is read as RECORDED_EARLIER. */
 export const storedWarnings = (): Stored<readonly Warning[]> =>
   converted(
@@ -84,7 +95,7 @@ export const storedWarnings = (): Stored<readonly Warning[]> =>
     (all: readonly Warning[]) =>
       all.map(({ code, message }) => ({
         code,
-        message: message.length > MESSAGE_LENGTH_MAX ? `${message.slice(0, MESSAGE_LENGTH_MAX)}…` : message,
+        message: shortened(message),
       })),
   )
 

@@ -50,14 +50,15 @@ export function syncedOffsets(
   { desired, destination }: Parts,
   { linkId, configs }: Pick<Link, 'linkId' | 'configs'>,
   previews?: OffsetPreviews,
+  formerGroups?: ReadonlySet<string>,
 ): SyncedOffset[] {
-  if (!configs.must('consumer.offset.sync.enable')) return []
+  const isSynced = configs.must('consumer.offset.sync.enable') ? syncedGroups(configs) : () => false
   const isOwn = ({ topic, partition }: WrittenOffset): boolean => {
     const record = desired.mirror(linkId, topic)
     return record !== undefined && !destination.fence?.isTakenAway(record.topicId, partition)
   }
   return [...new Set([...desired.groupsWrittenBy(linkId), ...(previews?.keys() ?? [])])]
-    .filter(syncedGroups(configs))
+    .filter(group => isSynced(group) || formerGroups?.has(group))
     .flatMap(group =>
       (previews?.get(group) ?? desired.groupOffsets(linkId, group)).flatMap(own =>
         own.source && isOwn(own) ? { group, own, latest: own.source } : [],

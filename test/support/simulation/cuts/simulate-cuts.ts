@@ -1,10 +1,12 @@
-/** The simulator of consistency sets. Each seed has several histories for the pure finder, and one for the whole engine. */
+/** The simulator of consistency sets. Each seed has histories of the pure finder, of the whole engine, and of faulty sets. */
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import type { Simulator } from '../simulator.ts'
 import { EngineHistory } from './engine-history.ts'
 import { FinderHistory } from './finder-history.ts'
+import { runPairedHistory } from './paired-history.ts'
 
 const FINDER_HISTORIES = 3
+const PAIRED_HISTORIES = 3
 
 export const cutsSimulator: Simulator = async seed => {
   const counts: Record<string, number> = {}
@@ -14,5 +16,7 @@ export const cutsSimulator: Simulator = async seed => {
   const random = seededRandom(seed)
   for (let history = 0; history < FINDER_HISTORIES; history++) new FinderHistory(random, count).run()
   await new EngineHistory(seededRandom(seed), count).run()
+  for (let history = 0; history < PAIRED_HISTORIES; history++)
+    await runPairedHistory(seed * PAIRED_HISTORIES + history, count)
   return counts
 }

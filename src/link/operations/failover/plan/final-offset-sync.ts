@@ -190,28 +190,25 @@ function unlessRefusal(error: unknown): void {
 }
 
 /** One entry per topic and group, with its oldest age and the state of its first partition that is not SYNCED. */
-function summarize(views: readonly GroupOffsetView[], { mirrors, states, configs }: Scope): Map<string, TopicGroups> {
+function summarize(views: readonly GroupOffsetView[], { mirrors, states }: Scope): Map<string, TopicGroups> {
   const byTopic = Map.groupBy(
     views.filter(view => view.topicType === 'LOCAL_MIRROR'),
     view => view.topic,
   )
-  const syncMs = configs.must('consumer.offset.sync.ms')
-  const groupOf = (group: string, rows: readonly GroupOffsetView[], endsMs = 0): FailoverGroup => {
+  const groupOf = (group: string, rows: readonly GroupOffsetView[]): FailoverGroup => {
     const { state, reason } = rows.find(row => row.state !== 'SYNCED') ?? rows[0] ?? {}
     const ages = rows.flatMap(({ ageMs }) => ageMs ?? [])
     const statuses = rows.flatMap(row => states.of(group, placeText(row)) ?? [])
     const facts = factsOf({
       wasForeign: statuses.some(status => FOREIGN_STATES.has(status.state)),
-      readAtSync: statuses.every(({ commit }) => endsMs - commit.timeMs < syncMs),
     })
     const ageMs = ages.length < rows.length ? undefined : Math.max(0, ...ages.map(Math.round))
     return { ...newGroup(group), state, reason: reason ?? undefined, ageMs, facts }
   }
   return new Map(
-    mirrors.map(({ mirrorTopic, topicId }) => {
+    mirrors.map(({ mirrorTopic }) => {
       const groups = [...Map.groupBy(byTopic.get(mirrorTopic) ?? [], view => view.group)]
-      const endsMs = states.endsAtSync.get(topicId)?.timeMs
-      return [mirrorTopic, new Map(groups.map(([group, rows]) => [group, groupOf(group, rows, endsMs)]))]
+      return [mirrorTopic, new Map(groups.map(([group, rows]) => [group, groupOf(group, rows)]))]
     }),
   )
 }

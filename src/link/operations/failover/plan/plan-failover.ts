@@ -16,6 +16,7 @@ import { leftBehindByFailover } from '../../mirrors/topics-left-behind.ts'
 import { splitWritersOf } from '../../stop/split-transactions.ts'
 import type { StopContext } from '../../stop/stop-mirror.ts'
 import { keepsRetention, readSourceRetention } from '../../stop/stop-retention.ts'
+import { repeatEstimator } from './estimate-repeats.ts'
 import { type FinalSync, lastSync, previewOffsetsForFailover, syncOffsetsForFailover } from './final-offset-sync.ts'
 import { findOmittedPartitions } from './omitted-partitions.ts'
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts'
@@ -130,11 +131,15 @@ function planOf(
   checked: (record: MirrorRecord) => Pick<FailoverRecord, 'sync' | 'schemas' | 'warnings' | 'requestWarnings'>,
 ): FailoverPlan {
   const timeMs = context.clock.nowMs()
+  const estimate = sync.problem === undefined ? undefined : repeatEstimator(context, linkId)
   const factsOf = (record: MirrorRecord): FailoverRecord => ({
     ...checked(record),
     timeMs,
     recovery: recovery?.of(record),
-    groups: [...(sync.groups.get(record.mirrorTopic)?.values() ?? [])],
+    groups: [...(sync.groups.get(record.mirrorTopic)?.values() ?? [])].map(each => ({
+      ...each,
+      estimatedRepeats: estimate?.(record, each.group),
+    })),
     set: setOf(record),
     omittedGroups: 0,
     partitions: sync.previews ? [] : plannedPartitions(context, record, recovery?.point.timeMs),

@@ -72,14 +72,10 @@ export async function planRecovery(
   return {
     point: { timeMs: pointMs, heldBackBy },
     protects: chosen.protects,
-    of(record) {
-      const read = groupStates.endsAtSync.get(record.topicId)
-      return {
-        ...ofRequest,
-        setsOffsets: hasSourceOffsets(record),
-        trailsLogStart: points.trailsLogStart(record),
-        endsAtSync: read && { timeMs: read.timeMs, offsets: Array.from(read.ends, end => end?.offset ?? 0) },
-      }
-    },
+    of: record => ({
+      ...ofRequest,
+      setsOffsets: hasSourceOffsets(record),
+      trailsLogStart: points.trailsLogStart(record),
+    }),
   }
 }

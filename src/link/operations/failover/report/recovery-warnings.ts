@@ -91,9 +91,12 @@ function resetWarning({ record, groups }: RecoveredTopic): string | undefined {
   )
   if (resets.length === 0) return undefined
   const total = groups.reduce((sum, { resetCount }) => sum + resetCount, 0)
+  const cause = groups.some(({ facts }) => facts.includes('stuck'))
+    ? 'the link could not set their offsets'
+    : 'a client has joined them or committed on this cluster'
   return (
-    `Some groups of '${record.mirrorTopic}' are not rewound, because a client has joined them or committed on this ` +
-    'cluster. Their output may be missing. To repeat it, stop their members, and reset them with ' +
+    `Some groups of '${record.mirrorTopic}' are not rewound, because ${cause}. ` +
+    'Their output may be missing. To repeat it, stop their members, and reset them with ' +
     `kafka-consumer-groups: ${listed(resets, NAMED_OFFSETS_MAX, total)}.`
   )
 }

@@ -41,9 +41,19 @@ export function failoverView(
     lags: lagsOf(record),
     ...storedReport(parts, record),
   }))
-  const ofRequests = distinct(mirrors.flatMap(({ failover }) => failover?.requestWarnings ?? []))
+  const plans = new Map(
+    mirrors.flatMap(({ failover }) => (failover ? [[failover.timeMs, failover.requestWarnings] as const] : [])),
+  )
+  const ofRequests = distinct(
+    [...plans].flatMap(([timeMs, warnings]) => {
+      const newer = all.flatMap(({ createdTimeMs, sourceTopic }) => (createdTimeMs > timeMs ? sourceTopic : []))
+      const since = newer.length > 0 ? ` Since that request, the link has mirrored ${listed(newer)}.` : ''
+      return warnings.map(({ code, message }) => ({ code, message: message + since }))
+    }),
+  )
   return {
     timeMs: mirrors.length === 0 ? null : mirrors.reduce((max, { stateTimeMs }) => Math.max(max, stateTimeMs), 0),
+    ...(unfinished.length > 0 && { unfinished }),
     rows: withRequestWarnings(rows, [...ofRequests, ...coded('ACTION_PENDING', pending)]),
   }
 }

@@ -2,11 +2,14 @@
  * Finds where the groups of a failover resume, from the link's stored offsets and from this cluster. A failover does that
  * after it has set the groups, so it also sees a client that has joined one while the stop had to wait.
  */
+
+import { mapAll } from '../../../../core/async/bounded-work.ts'
 import { withDeadline } from '../../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { groupPrefixIn } from '../../../consistency/cut-report.ts'
 import { setOfMirror } from '../../../consistency/set-members.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
+import { cutOfMirror } from '../../../state/cut-visibility.ts'
 import { commitAt, isBeforeFirstCommit, isBounded, rewindTarget } from '../../../state/earlier-commits.ts'
 import {
   type FailoverGroup,
@@ -23,8 +26,8 @@ import { FOREIGN_STATES } from '../../../tasks/groups/group-sync-states.ts'
 import { placeText } from '../../../tasks/groups/plan-group.ts'
 import { NAMED_OFFSETS_MAX } from '../../../tasks/recovery/uncovered-groups.ts'
 import { partitionReportOf } from '../../../views/lag-view.ts'
+import { estimateRepeats, sumOf } from '../plan/estimate-repeats.ts'
 import { HAS_MEMBERS } from '../plan/final-offset-sync.ts'
-import { estimateRepeats } from './estimate-repeats.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime' | 'nodes'>
 
@@ -61,12 +64,21 @@ export async function observeGroups(
   if (!first) return []
   const { linkId } = first.record
   const link = context.runtime(linkId)
+  // The link may have stopped syncing one of these while the failover had to wait.
+  const planned = new Set(topics.flatMap(({ failover }) => failover.groups.map(({ group }) => group)))
   const byTopic = (of?: OffsetPreviews) =>
-    Map.groupBy(link ? syncedOffsets(context, link, of) : [], ({ own }) => own.topic)
+    Map.groupBy(link ? syncedOffsets(context, link, of, planned) : [], ({ own }) => own.topic)
   const stored = byTopic()
   const current = previews ? byTopic(previews) : stored
   const all = topics.map(topic => groupsOf(topic, { stored, current }))
   const local = await readLocalGroups(context, linkId, all.flat().filter(mustBeRead))
+  const stuck = new Set(
+    previews
+      ? []
+      : (
+          await mapAll(all.flat(), observed => stuckOffsets(context, observed, local.get(observed.planned.group)))
+        ).flat(),
+  )
   const applicationFacts = applicationFactsOf(context, linkId)
   return topics.map(({ record, failover }, index) => ({
     ...failover,
@@ -75,7 +87,9 @@ export async function observeGroups(
       const { group } = observed.planned
       const resumption = previews ? previewed(context, observed) : recorded(observed)
       const found =
-        observed.offsets.length === 0 ? observed.planned : withOutcome(observed, local.get(group), resumption)
+        observed.offsets.length === 0
+          ? observed.planned
+          : withOutcome(observed, local.get(group), { resumption, stuck })
       return { ...found, facts: [...new Set([...found.facts, ...applicationFacts(record, group)])] }
     }),
   }))
@@ -108,14 +122,44 @@ function clamped(
   return { ...group, state: 'CLAMPED', reason }
 }
 
-/** The link stops recording the source's commits for a foreign group, so its record looks covered. */
+/**
+ * The link stops recording the source's commits for a foreign group, so its record looks covered. In a consistency set,
+ * the sync may not have noticed a client's commit beyond the cut.
+ */
 function mustBeRead({ planned, offsets, failover }: Observed): boolean {
   const { choice } = failover.recovery ?? {}
-  const wasForeign = planned.facts.includes('wasForeign')
-  return offsets.some(({ latest }) => wasForeign || (choice?.rewinds && latest.sinceMs >= choice.pointMs))
+  const mayBeForeign = planned.facts.includes('wasForeign') || failover.set !== undefined
+  return offsets.some(({ latest }) => mayBeForeign || (choice?.rewinds && latest.sinceMs >= choice.pointMs))
 }
 
-function withOutcome(observed: Observed, local: LocalGroup | undefined, resumption: Resumption): FailoverGroup {
+/** The offsets that the stop should have lowered, but has not: its commit was refused, or the group had members then. */
+async function stuckOffsets(
+  { desired, destination }: Context,
+  observed: Observed,
+  local: LocalGroup | undefined,
+): Promise<SyncedOffset[]> {
+  const { record, failover, ends, offsets, planned } = observed
+  const { choice } = failover.recovery ?? {}
+  const cut = cutOfMirror(desired, record)
+  const isSetByCut =
+    cut?.phase === 'ended' &&
+    cut.groups.some(({ group }) => groupPrefixIn(desired, record.linkId) + group === planned.group)
+  if (!choice?.rewinds || !local || local.hasMembers || isSetByCut) return []
+  const verdicts = await mapAll(offsets, async ({ own }) => {
+    const { offset = 0, isForeign } = local.offsets.get(placeText(own)) ?? {}
+    const resumesAt = Math.min(offset, ends.get(own.partition) ?? offset)
+    if (isForeign || resumesAt <= (rewindTarget(own, choice.pointMs)?.offset ?? resumesAt)) return false
+    const log = await destination.openLog(record.topicId, own.partition).catch(() => undefined)
+    return resumesAt > (log?.state().logStartOffset ?? 0)
+  })
+  return offsets.filter((_, index) => verdicts[index])
+}
+
+function withOutcome(
+  observed: Observed,
+  local: LocalGroup | undefined,
+  { resumption, stuck }: { readonly resumption: Resumption; readonly stuck: ReadonlySet<SyncedOffset> },
+): FailoverGroup {
   const { planned, offsets, failover, ends } = observed
   const { choice, givenUp, stoppedBefore } = failover.recovery ?? {}
   const pointMs = choice?.pointMs ?? 0
@@ -123,7 +167,7 @@ function withOutcome(observed: Observed, local: LocalGroup | undefined, resumpti
   const all = offsets.map(offset => {
     const here = local?.offsets.get(placeText(offset.own))
     // The stop lowers each offset of an idle group that is still the link's, although others are not.
-    const isForeign = local ? local.hasMembers || here?.isForeign === true : wasLeft
+    const isForeign = local ? local.hasMembers || here?.isForeign === true || stuck.has(offset) : wasLeft
     const resumesAt = isForeign ? (here?.offset ?? offset.own.offset) : resumption(offset)
     return { ...offset, isForeign, resumesAt, target: rewindTarget(offset.own, pointMs) }
   })
@@ -138,6 +182,7 @@ function withOutcome(observed: Observed, local: LocalGroup | undefined, resumpti
   )
   const facts = factsOf({
     synced: true,
+    stuck: offsets.some(offset => stuck.has(offset)),
     afterPoint: since(pointMs).length > 0,
     afterGivenUp: givenUp && since(givenUp.sinceMs).length > 0,
     afterEarlierStop: stoppedBefore && since(stoppedBefore.sinceMs).length > 0,
@@ -161,32 +206,26 @@ function withOutcome(observed: Observed, local: LocalGroup | undefined, resumpti
     ...(local?.hasMembers && planned.state && HAS_MEMBERS),
     facts: [...planned.facts, ...facts],
     repeatedRecords: sumOf(repeats),
-    estimatedRepeats: sumOf(set.map(offset => estimateOf(observed, offset))),
+    estimatedRepeats: estimateOf(observed, set),
     resets: resets.slice(0, NAMED_OFFSETS_MAX),
     resetCount: resets.length,
   }
 }
 
+/** For a group without an estimate in the plan, all its unread records count. */
 function estimateOf(
-  { failover: { sync, recovery }, planned, ends }: Observed,
-  offset: SyncedOffset,
+  { failover: { sync }, planned, ends }: Observed,
+  offsets: readonly SyncedOffset[],
 ): number | undefined {
+  if (offsets.length === 0) return undefined
   if (sync && sync.problem === undefined) return 0
-  const endOffset = ends.get(offset.own.partition) ?? null
-  if (endOffset === null) return undefined
-  const read = planned.facts.includes('readAtSync') ? recovery?.endsAtSync : undefined
-  const end = read?.offsets[offset.own.partition]
-  return estimateRepeats(offset, {
-    endOffset,
-    atSync: read && end !== undefined ? { offset: end, timeMs: read.timeMs } : undefined,
-  })
+  return (
+    planned.estimatedRepeats ??
+    sumOf(
+      offsets.map(offset => estimateRepeats(offset, { endOffset: ends.get(offset.own.partition), atSync: undefined })),
+    )
+  )
 }
-
-/** Undefined if there is no count, or an unknown one. */
-const sumOf = (counts: readonly (number | undefined)[]): number | undefined =>
-  counts.length === 0 || counts.includes(undefined)
-    ? undefined
-    : counts.reduce((sum: number, count = 0) => sum + count, 0)
 
 /** Where a group resumes in one partition. Undefined if it stays at its latest commit. */
 type Resumption = (offset: SyncedOffset) => number | undefined
