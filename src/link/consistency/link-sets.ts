@@ -118,7 +118,11 @@ export class LinkSets {
   tracker(set: string): SetTracker {
     if (this.#term !== this.#parts.journal.term) this.#trackers.clear()
     this.#term = this.#parts.journal.term
-    const tracker = this.#trackers.get(set) ?? new SetTracker(this.#parts, this.topics)
+    const known = this.#trackers.get(set)
+    if (known) return known
+    const tracker = new SetTracker(this.#parts, this.topics)
+    for (const id of this.#parts.desired.cut(this.#link.linkId, set)?.others?.producers ?? [])
+      tracker.outside.noteProducer(id)
     this.#trackers.set(set, tracker)
     return tracker
   }

@@ -130,10 +130,20 @@ export class LinkTopics {
 
   /** Notes the producers of the records that have arrived since the last reading. Never rejects. */
   async readProducers(): Promise<void> {
-    const records = [...this.#topics.values()].flatMap(({ record }) => record ?? []).filter(isEstablished)
+    const records = this.#mirrors().filter(isEstablished)
+    for (const { sourceTopic: name } of records)
+      if (!this.#topics.has(name)) this.#topics.set(name, new LinkTopic(name))
     await mapAll(records, record =>
       mapAll([...record.startOffsets.keys()], partition => this.#readLog(record, partition, Infinity).catch(() => 0)),
     )
+  }
+
+  #isOutsideASet(name: string): boolean {
+    return setsOf(this.#parts.desired.link(this.#link.linkId)?.configs).some(set => !selectsTopic(set, name))
+  }
+
+  #mirrors(): MirrorRecord[] {
+    return this.#link.groupStates.points.members().filter(({ sourceTopic }) => this.#isOutsideASet(sourceTopic))
   }
 
   #readIfDue(source: SourceCluster, stop: AbortSignal): void {
@@ -148,14 +158,10 @@ export class LinkTopics {
 
   /** Never rejects. */
   async #read(query: Query): Promise<void> {
-    const { desired } = this.#parts
-    const { linkId, groupStates } = this.#link
-    const begun = { number: ++this.#begun, lastSerial: desired.lastSerial }
-    const sets = setsOf(desired.link(linkId)?.configs)
-    const isWanted = (name: string): boolean => sets.some(set => !selectsTopic(set, name))
-    const mirrors = groupStates.points.members().filter(({ sourceTopic }) => isWanted(sourceTopic))
+    const begun = { number: ++this.#begun, lastSerial: this.#parts.desired.lastSerial }
+    const mirrors = this.#mirrors()
     const records = new Map(mirrors.map(record => [record.sourceTopic, record]))
-    const found = await this.#readEnds([...records.keys()], isWanted, query)
+    const found = await this.#readEnds([...records.keys()], query)
     const topics = [...found].map(([name, read]) => {
       const topic = this.#topics.get(name) ?? new LinkTopic(name)
       const record = records.get(name)
@@ -182,7 +188,6 @@ export class LinkTopics {
   /** Also reads the topics that auto-create selects. A deleted topic has no entry, and an unread one has no value. */
   async #readEnds(
     names: readonly string[],
-    isWanted: (name: string) => boolean,
     { source, signal: stop }: Query,
   ): Promise<Map<string, TopicEnds | undefined>> {
     const found = new Map<string, TopicEnds | undefined>([[UNLISTED_NAME, undefined]])
@@ -199,7 +204,7 @@ export class LinkTopics {
       const readSelected = async (): Promise<void> => {
         const selected = (await this.#link.selectedTopics(mirrored, { source, signal })) ?? []
         found.delete(UNLISTED_NAME)
-        await Promise.all(selected.filter(isWanted).map(read))
+        await Promise.all(selected.filter(name => this.#isOutsideASet(name)).map(read))
       }
       await Promise.allSettled([...names.map(read), readSelected()])
     }

@@ -132,7 +132,7 @@ export class OffsetsReader {
           `the link has not found the newest commit of the group ${JSON.stringify(group)} in ${OFFSETS_TOPIC}. Let its application commit again`,
         )
       if (commit.producerId === undefined) throw Object.assign(plainCommit(group), { isOfBacklog: true })
-      onProducer(commit.producerId)
+      if (commit.producerId !== '') onProducer(commit.producerId)
     }
   }
 

@@ -7,10 +7,11 @@ import type { LinkTopic, LinkTopics } from './link-topics.ts'
 /** These bound the memory, and the cut's record. */
 const PRODUCERS_MAX = 10_000
 const LAGGING_MAX = 100
+const STORED_PRODUCERS_MAX = 200
 
 export class OutsideOutput {
   readonly topics: LinkTopics
-  /** The transactional producers that the searches have seen in the set, the most recent last. */
+  /** The transactional producers that the searches have seen in the set, the newest last. */
   readonly #producers = new Set<string>()
   /** The lists of producers that have none of those. */
   #unrelated = new WeakSet<Iterable<bigint>>()
@@ -73,6 +74,7 @@ export class OutsideOutput {
       lagging: namesOf(lagging),
       unchecked: namesOf(behind.filter(topic => !lagging.includes(topic))),
       lastSerial: this.topics.last.lastSerial,
+      producers: [...this.#producers].slice(-STORED_PRODUCERS_MAX),
     }
   }
 

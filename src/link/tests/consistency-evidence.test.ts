@@ -68,12 +68,15 @@ test('a write outside the set is reported with the new entry, which brings the c
   deepEqual(await outcomeOf(fixture), [true, 15])
 })
 
-test('a failover sees a write outside the set that arrived with the last fetch', async t => {
-  const fixture = await withAlerts(t)
-  raiseAlerts(fixture)
-  await fixture.source.deliver()
-  deepEqual(await outcomeOf(fixture), [false, 10])
-})
+for (const restarts of [false, true])
+  test(`a failover sees a write outside the set that arrived with the last fetch (restart: ${restarts})`, async t => {
+    const fixture = await withAlerts(t)
+    raiseAlerts(fixture)
+    await fixture.source.deliver()
+    fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+    if (restarts) await restart(fixture)
+    deepEqual(await outcomeOf(fixture), [false, 10])
+  })
 
 test("a service that writes the set's input and another topic in one transaction is reported", async t => {
   const fixture = await withAlerts(t)

@@ -82,6 +82,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'simulation/client-simulation',
   'simulation/cuts-simulation',
   'simulation/peers-simulation',
+  'simulation/recovery-with-sets',
   'simulation/simulation',
   'simulation/tails-simulation',
   'simulation/window-simulation',
@@ -143,6 +144,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
   'simulation/client-simulation': { without: /same history every time/ },
+  'simulation/recovery-with-sets': { without: /for an hour|sweep: |time since the source was lost/ },
   'simulation/simulation': { without: /same history every time|virtual month/ },
   'sync/own-retention': { without: /in joined mode/ },
 }
@@ -242,6 +244,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'simulation/client-simulation',
   'simulation/cuts-simulation',
   'simulation/peers-simulation',
+  'simulation/recovery-with-sets',
   'simulation/simulation',
   'simulation/tails-simulation',
   'simulation/window-simulation',

@@ -69,6 +69,8 @@ export interface OtherTopics {
   readonly unchecked: readonly string[]
   /** A mirror with a higher serial is newer than the cut. */
   readonly lastSerial: number
+  /** The set's newest transactional producers, so that a new coordinator recognizes their writes outside the set. */
+  readonly producers: readonly string[]
 }
 
 /** How a failover has ended one topic of a set. It is a field of the mirror's record. */
@@ -125,7 +127,10 @@ const table = message({
       }),
     ),
     offsetsEnds: array(struct({ partition: int32(), offset: long(), leaderEpoch: int32() }), { tag: 0 }),
-    others: optional(struct({ lagging: list(string), unchecked: list(string), lastSerial: long() }), { tag: 1 }),
+    others: optional(
+      struct({ lagging: list(string), unchecked: list(string), lastSerial: long(), producers: list(string) }),
+      { tag: 1 },
+    ),
   },
 })
 
