@@ -107,6 +107,16 @@ describe('the hold of a consistency set', () => {
     assert.equal(fixture.set.state, 'CONSISTENT')
   })
 
+  it('ends at the disk limit if the source refuses to describe its first topic', async () => {
+    const small = new SetFixture()
+    small.cluster.holds.bytesMax = 2
+    const fixture = await SetFixture.start({}, small)
+    fixture.source.requestFailure = { failure: 'authorization', message: 'denied' }
+    fixture.work(1)
+    await fixture.pass(30)
+    assert.deepEqual([fixture.set.state, fixture.ends('visibleEnd')], ['NO_CUT', [11, 13]])
+  })
+
   it('outlasts the disk limit while the source is down, and when it returns', async () => {
     for (const returns of [false, true]) {
       const small = new SetFixture()
