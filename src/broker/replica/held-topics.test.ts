@@ -88,3 +88,21 @@ test('hidden records may take half of the disk limit, and any size without a lim
   }
   deepStrictEqual([share(100, 600), share(101, 600), share(2 ** 40)], [0, 2 / 3, 0])
 })
+
+test('a hold stays durable while the holds of other topics are written', async () => {
+  const { held, writes } = startNode([ORDERS])
+  held.set(holding(ORDERS, CLICKS))
+  deepStrictEqual([held.isDurable(ORDERS), held.isDurable(CLICKS)], [true, false])
+  writes[0]?.reject(new Error('no space left on device'))
+  await turns()
+  deepStrictEqual([held.isDurable(ORDERS), held.isDurable(CLICKS)], [true, false])
+})
+
+test('a hold is not durable after a failed write without it, which may have replaced the file', async () => {
+  const { held, writes } = startNode([ORDERS])
+  held.set(holding())
+  writes[0]?.reject(new Error('the directory cannot be flushed'))
+  await turns()
+  held.set(holding(ORDERS))
+  strictEqual(held.isDurable(ORDERS), false)
+})

@@ -29,7 +29,10 @@ export class HeldTopics {
   readonly #options: HeldTopicsOptions
   /** Undefined until the link state is replayed. */
   #holds: ReadonlyMap<string, TopicHold> | undefined
+  /** The topics that the file has for certain. */
   #stored: ReadonlySet<string>
+  /** False during a write and after a failed one, when the file may have further topics. */
+  #knowsFile = true
   /** The holds whose topics are known to be the stored ones. */
   #storedHolds: ReadonlyMap<string, TopicHold> | undefined
   #saving: Promise<void> | undefined
@@ -61,7 +64,7 @@ export class HeldTopics {
   /** True if the topic stays held back across a restart. */
   isDurable(topicId: Uuid): boolean {
     this.#save()
-    return this.#saving === undefined && this.#stored.has(topicId)
+    return this.#stored.has(topicId)
   }
 
   shareWhenFull(topicIds: ReadonlySet<Uuid>): number {
@@ -84,14 +87,17 @@ export class HeldTopics {
     const { file, logger } = this.#options
     if (!this.#holds || this.#holds === this.#storedHolds || this.#saving) return
     const topicIds = [...this.#holds.keys()]
-    if (topicIds.length === this.#stored.size && topicIds.every(id => this.#stored.has(id))) {
+    if (this.#knowsFile && topicIds.length === this.#stored.size && topicIds.every(id => this.#stored.has(id))) {
       this.#storedHolds = this.#holds
       return
     }
     this.#storedHolds = undefined
+    this.#stored = new Set(topicIds.filter(id => this.#stored.has(id)))
+    this.#knowsFile = false
     const write = async (): Promise<void> => {
       await file?.save(topicIds)
       this.#stored = new Set(topicIds)
+      this.#knowsFile = true
     }
     this.#saving = write()
       .catch(error => logger.error('could not store which topics are held back', { error: messageOf(error) }))
