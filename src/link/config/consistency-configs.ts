@@ -7,6 +7,7 @@ import { isSelectedFor, parseNameFilters } from './name-filters.ts'
 
 export const SETS_KEY = 'mirror.consistency.sets'
 export const HOLD_KEY = 'mirror.consistency.hold.max.ms'
+export const DEFAULT_HOLD_MS = 900_000
 
 /** The topics and groups of one application, by their names at the source. */
 export interface ConsistencySet {

@@ -18,7 +18,7 @@ import {
 } from '../../kafka/client/properties/client-config-rows.ts'
 import { aclFiltersRow } from './acl-filters.ts'
 import { includeListProblem, prefixProblem, topicListProblem } from './config-values.ts'
-import { setsRow } from './consistency-configs.ts'
+import { DEFAULT_HOLD_MS, setsRow } from './consistency-configs.ts'
 import { nameFiltersRow } from './name-filters.ts'
 import { schemaConfigRows } from './schema-config-rows.ts'
 import { securityConfigRows } from './security-config-rows.ts'
@@ -140,7 +140,7 @@ const syncRows = {
   }),
   'mirror.consistency.sets': setsRow,
   'mirror.consistency.hold.max.ms': ms(
-    900_000,
+    DEFAULT_HOLD_MS,
     'How long records may keep arriving beyond a cut that does not advance. The set then gives up its cut, and shows them.',
     5000,
   ),

@@ -4,7 +4,12 @@ import { test } from 'node:test'
 import { SETS_KEY, setsOf } from '../../link/config/consistency-configs.ts'
 import { parseLinkConfigs } from '../../link/config/link-configs.ts'
 import { proposeSets, type SetFacts, withProposedSets } from './consistency-sets.ts'
-import { type StreamsApplication, type StreamsScan, streamsApplications } from './scan/streams-scan.ts'
+import {
+  type StreamsApplication,
+  type StreamsScan,
+  streamsApplications,
+  writtenTogetherBy,
+} from './scan/streams-scan.ts'
 
 const application = (id: string, inputs: string[], outputs: string[]): StreamsApplication => {
   const internal = [`${id}-store-changelog`]
@@ -21,8 +26,17 @@ interface Case extends Partial<StreamsScan> {
 }
 
 function proposal({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*', unselected = [], ...more }: Case) {
-  const streams = { applications: [COUNTER], unchecked: [], transactionVersion: 2, deniesOffsets: false, ...more }
-  const names = streams.applications.flatMap(({ inputs = [], internal, outputs }) => [inputs, internal, outputs].flat())
+  const streams = {
+    applications: [COUNTER],
+    writtenTogether: [],
+    unchecked: [],
+    transactionVersion: 2,
+    deniesOffsets: false,
+    ...more,
+  }
+  const names = streams.applications
+    .flatMap(({ inputs = [], internal, outputs }) => [inputs, internal, outputs].flat())
+    .concat(streams.writtenTogether.flat())
   const source = {
     streams,
     topics: [...names, ...unselected].map(name => ({ name })),
@@ -104,6 +118,13 @@ test('an application that does not qualify gets one reason, unless the link copi
     [changed({ inputs: undefined }), /input topics are unknown/],
     [changed({ id: "it's*" }), /cannot name a set/],
     [{ unselected: ['counts'], group: 'other' }, /would not copy counts, the group counter\./],
+    [{ unchecked: ['events'] }, /does not name every transactional producer of events/],
+    [{ writtenTogether: [['events', 'audit']], unchecked: ['audit'] }, /every transactional producer of audit/],
+    [
+      { writtenTogether: [['events', 'audit']], unselected: ['audit'] },
+      /also writes audit, which the link would not copy/,
+    ],
+    [{ writtenTogether: [['events', 'audit']], connectOffsets: ['audit'] }, /audit is a progress topic/],
     [{ connectOffsets: ['events'] }, /events is a progress topic/],
     [{ deniesOffsets: undefined }, /unknown whether the link may read/],
     [{ deniesOffsets: true }, /lacks READ on the topic __consumer_offsets/],
@@ -113,4 +134,26 @@ test('an application that does not qualify gets one reason, unless the link copi
     match(findings[0]?.message ?? '', reason)
   }
   deepStrictEqual(proposal({ unselected: ['events', 'counts', ...COUNTER.internal] }), { sets: [], findings: [] })
+})
+
+test('a set has all topics that a transactional producer of its topics writes, also through a third topic', () => {
+  const writtenTogether = [
+    ['ledger', 'audit'],
+    ['events', 'audit'],
+    ['mail', 'outbox'],
+  ]
+  const { sets, findings } = proposal({ writtenTogether })
+  deepStrictEqual(sets[0]?.topics, ['audit', 'counter-store-changelog', 'counts', 'events', 'ledger', 'counter-*'])
+  match(findings[0]?.message ?? '', /It includes audit, ledger, which/)
+  const applications = [COUNTER, application('books', ['ledger'], [])]
+  deepStrictEqual(
+    proposal({ applications, writtenTogether }).sets.map(({ groups }) => groups),
+    [['books', 'counter']],
+  )
+})
+
+test('the topics that are written together are those of one transactional id', () => {
+  const by = (...transactionalIds: string[]) => ({ transactionalIds, unnamed: 0 })
+  const writers = new Map(Object.entries({ a: by('x', 'y'), b: by('x', 'y'), c: by('z'), d: undefined }))
+  deepStrictEqual(writtenTogetherBy(writers), [['a', 'b']])
 })

@@ -3,8 +3,9 @@
 import { listed } from '../../core/listed.ts'
 import { type Finding, finding } from '../../core/vocabulary/findings.ts'
 import { topicNameProblem } from '../../link/config/config-values.ts'
-import { type ConsistencySet, SETS_KEY } from '../../link/config/consistency-configs.ts'
+import { type ConsistencySet, DEFAULT_HOLD_MS, SETS_KEY } from '../../link/config/consistency-configs.ts'
 import { isSelected } from '../../link/config/name-filters.ts'
+import { durationText } from '../demo/number-text.ts'
 import type { PlanDraft } from './plan.ts'
 import type { StreamsApplication } from './scan/streams-scan.ts'
 
@@ -17,41 +18,79 @@ export interface Proposal {
 
 const SUBJECT = 'exactly once'
 
-const topicsOf = ({ inputs = [], internal, outputs }: StreamsApplication): string[] =>
+/** `related` are the further topics that the transactional producers of its topics write. */
+type Candidate = StreamsApplication & { readonly related: readonly string[] }
+
+const ownTopicsOf = ({ inputs = [], internal, outputs }: StreamsApplication): string[] =>
   [...new Set([...inputs, ...internal, ...outputs])].sort()
+
+const topicsOf = (candidate: Candidate): string[] => [...ownTopicsOf(candidate), ...candidate.related]
+
+/** A cut would split every transaction that has only some of its topics in the set. */
+function withRelated({ source }: SetFacts, application: StreamsApplication): Candidate {
+  const own = ownTopicsOf(application)
+  const all = new Set(own)
+  // The loop also visits the topics that it adds.
+  for (const topic of all)
+    for (const name of source.streams?.writtenTogether.filter(list => list.includes(topic)).flat() ?? []) all.add(name)
+  return { ...application, related: [...all].slice(own.length).sort() }
+}
 
 /** Leaves out the applications of which the link would copy nothing. */
 export function proposeSets(plan: SetFacts): Proposal {
-  const { streams, groupFilters } = plan.source
+  const { streams } = plan.source
   const selected = new Set(plan.source.selected.map(({ name }) => name))
+  const copied = streams?.applications.filter(each => ownTopicsOf(each).some(name => selected.has(name))) ?? []
   const byBlocker = Map.groupBy(
-    streams?.applications.filter(each => topicsOf(each).some(name => selected.has(name))) ?? [],
-    each =>
-      blockerOf(plan, each, [
-        ...topicsOf(each).filter(name => !selected.has(name)),
-        ...(isSelected(groupFilters, each.id) ? [] : [`the group ${each.id}`]),
-      ]),
+    copied.map(each => withRelated(plan, each)),
+    each => blockerOf(plan, each, selected),
   )
-  const sets = sharingTopics(byBlocker.get(undefined) ?? []).map(members => setOf(plan, members))
+  const proposals = sharingTopics(byBlocker.get(undefined) ?? []).map(members => ({
+    members,
+    set: setOf(plan, members),
+  }))
   const unchecked = streams?.unchecked ?? []
   const hint =
     'Check that the set has every output topic, because the source shows only recent transactions.' +
     (unchecked.length > 0 ? ` The producers of ${listed(unchecked, 5)} are unknown.` : '')
-  const proposed = sets.map(({ groups, topics }) => {
+  const proposed = proposals.map(({ members, set: { groups, topics } }) => {
+    const own = new Set(members.flatMap(ownTopicsOf))
+    const related = [...new Set(members.flatMap(topicsOf))].filter(name => !own.has(name))
+    const ofRelated =
+      related.length > 0
+        ? ` It includes ${listed(related, 5)}, which other transactional producers of its topics write.`
+        : ''
     const message = `With Kafka Streams 4.0 or later, ${listed(groups)} can fail over exactly once. links.yaml proposes a consistency set of ${listed(topics)}.`
-    return finding('INFO', SUBJECT, message, hint)
+    return finding('INFO', SUBJECT, message + ofRelated + sizingText(plan, topics), hint)
   })
   const refused = [...byBlocker].flatMap(([blocker, all]) => {
     const ids = all.map(({ id }) => id)
     const message = `The plan proposes no consistency set for ${listed(ids, 5)}, because ${blocker}.`
     return blocker === undefined ? [] : finding('INFO', SUBJECT, message)
   })
-  return { sets, findings: [...proposed, ...refused] }
+  return { sets: proposals.map(({ set }) => set), findings: [...proposed, ...refused] }
 }
 
-function blockerOf(plan: SetFacts, application: StreamsApplication, unselected: readonly string[]): string | undefined {
-  const { transactionVersion = 0, deniesOffsets } = plan.source.streams ?? {}
-  const { id, inputs = [], isTransactional } = application
+function sizingText({ source, choice }: SetFacts, topics: readonly string[]): string {
+  if (choice.mode !== 'joined') return ''
+  const unknown = source.selected.flatMap(({ name, bytesPerSecond }) =>
+    bytesPerSecond === undefined && topics.includes(name) ? name : [],
+  )
+  const outage = `an outage of ${durationText(DEFAULT_HOLD_MS)}`
+  return unknown.length > 0
+    ? ` The write rate of ${listed(unknown, 5)} is unknown, so the nodes' disk limit may be too low for ${outage}.`
+    : ` The nodes' disk limit has room for its backlog after ${outage}.`
+}
+
+function blockerOf(plan: SetFacts, application: Candidate, selected: ReadonlySet<string>): string | undefined {
+  const { transactionVersion = 0, deniesOffsets, unchecked } = plan.source.streams ?? {}
+  const { id, inputs = [], isTransactional, related } = application
+  const unselected = [
+    ...ownTopicsOf(application).filter(name => !selected.has(name)),
+    ...(isSelected(plan.source.groupFilters, id) ? [] : [`the group ${id}`]),
+  ]
+  const outside = related.filter(name => !selected.has(name))
+  const unknown = topicsOf(application).filter(name => unchecked?.includes(name))
   const progress = topicsOf(application).find(name => plan.applications.connectOffsets.includes(name))
   return [
     plan.choice.mode === 'client' && 'an exactly-once failover needs joined or standalone mode',
@@ -62,6 +101,10 @@ function blockerOf(plan: SetFacts, application: StreamsApplication, unselected: 
     !isTransactional && 'the source shows no recent transaction of processing.guarantee=exactly_once_v2',
     inputs.length === 0 && 'the source shows no committed offsets, so the input topics are unknown',
     unselected.length > 0 && `the link would not copy ${listed(unselected, 5)}`,
+    outside.length > 0 &&
+      `a transactional producer of the set's topics also writes ${listed(outside, 5)}, which the link would not copy`,
+    unknown.length > 0 &&
+      `the source does not name every transactional producer of ${listed(unknown, 5)}, so the set could split their transactions. Check that the principal has DESCRIBE on all transactional ids`,
     progress !== undefined && `${progress} is a progress topic of the link`,
     topicNameProblem(id) !== undefined && 'such an application id cannot name a set',
     deniesOffsets === undefined && 'it is unknown whether the link may read the topic __consumer_offsets',
@@ -71,8 +114,8 @@ function blockerOf(plan: SetFacts, application: StreamsApplication, unselected: 
 }
 
 /** Puts applications that share a topic in one list, also if they share it only through a third one. */
-function sharingTopics(applications: readonly StreamsApplication[]): StreamsApplication[][] {
-  return applications.reduce<StreamsApplication[][]>((lists, next) => {
+function sharingTopics(applications: readonly Candidate[]): Candidate[][] {
+  return applications.reduce<Candidate[][]>((lists, next) => {
     const own = new Set(topicsOf(next))
     const sharing = lists.filter(list => list.flatMap(topicsOf).some(name => own.has(name)))
     return [...lists.filter(list => !sharing.includes(list)), [...sharing.flat(), next]]
@@ -83,7 +126,7 @@ function sharingTopics(applications: readonly StreamsApplication[]): StreamsAppl
  * A prefix also covers the internal topics of a later topology, but it must not take those of another application. The
  * known topics keep their names, because a prefix misses a topic that ACLs hide from the link.
  */
-function setOf({ source }: SetFacts, members: readonly StreamsApplication[]): ConsistencySet {
+function setOf({ source }: SetFacts, members: readonly Candidate[]): ConsistencySet {
   const groups = members.map(({ id }) => id).sort()
   const topics = new Set(members.flatMap(topicsOf))
   const foreign = [

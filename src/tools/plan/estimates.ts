@@ -1,5 +1,7 @@
 /** Estimates the first copy and the nodes' resources. An estimate whose input is unknown is undefined. */
 import { type FillAbilities, gapFill, startFill } from '../../adapters/destination/client/preview/mirror-preview.ts'
+import { HIDDEN_SHARE_MAX } from '../../broker/replica/tail/local-limit.ts'
+import { DEFAULT_HOLD_MS } from '../../link/config/consistency-configs.ts'
 import { clientModeProperties } from '../../node/client/client-mode-properties.ts'
 import { workingNodes } from './node-count.ts'
 import type { Mode } from './plan-request.ts'
@@ -73,7 +75,12 @@ export function fillOf({ selected, samples }: Pick<SourceScan, 'selected' | 'sam
 
 export function estimate(
   { selected, line }: Pick<SourceScan, 'selected' | 'line'>,
-  { mode, fill, lineBytesPerSecond }: { mode: Mode; fill: Fill; lineBytesPerSecond: number },
+  {
+    mode,
+    fill,
+    lineBytesPerSecond,
+    setTopics = [],
+  }: { mode: Mode; fill: Fill; lineBytesPerSecond: number; setTopics?: readonly string[] },
 ): Estimates {
   const bytes = total(selected.map(wholeBytes))
   const writeBytesPerSecond = total(selected.map(topic => topic.bytesPerSecond))
@@ -89,7 +96,10 @@ export function estimate(
     writeBytesPerSecond === undefined
       ? 20 * GIB
       : Math.max(GIB, busyPartitions * 10 * 2 ** 20, 120 * writeBytesPerSecond)
-  const localBytes = Math.ceil(tailBytes / GIB) * GIB
+  // After an outage, the sets hide their whole backlog, and one node may lead all their partitions.
+  const setRates = selected.map(({ name, bytesPerSecond = 0 }) => (setTopics.includes(name) ? bytesPerSecond : 0))
+  const hiddenBytes = ((total(setRates) ?? 0) * DEFAULT_HOLD_MS) / 1000
+  const localBytes = Math.ceil(Math.max(tailBytes + hiddenBytes, hiddenBytes / HIDDEN_SHARE_MAX) / GIB) * GIB
   return {
     bytes,
     writeBytesPerSecond,

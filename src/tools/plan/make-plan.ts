@@ -9,6 +9,7 @@ import { finding, worstFirst } from '../../core/vocabulary/findings.ts'
 import { applicationsOf } from './applications.ts'
 import { checkFiles } from './checks/check-files.ts'
 import { chooseMode, type ModeChoice, modeInUse, workingMode } from './choose-mode.ts'
+import { proposeSets } from './consistency-sets.ts'
 import { type Estimates, estimate, fillOf } from './estimates.ts'
 import { planFailback } from './failback.ts'
 import { kafkaAddressOf } from './files/node-properties.ts'
@@ -95,7 +96,8 @@ async function draftOf(facts: Omit<PlanDraft, OfMode>, choice: ModeChoice): Prom
   const { mode } = choice
   const whole = { ...source, selected: hidesTopics ? [...source.selected, HIDDEN_TOPIC] : source.selected }
   const fill = fillOf(whole, destination?.brokers.length ?? 1)
-  const estimates = estimate(whole, { mode, fill, lineBytesPerSecond: request.bytesPerSecond })
+  const setTopics = proposeSets({ ...facts, choice }).sets.flatMap(({ topics }) => topics)
+  const estimates = estimate(whole, { mode, fill, setTopics, lineBytesPerSecond: request.bytesPerSecond })
   const nodes = request.nodes.length > 0 ? request.nodes : ownNodes(facts, choice, estimates)
   const joined = mode === 'joined' ? destination : undefined
   const used = joined && (await usedIds(joined))

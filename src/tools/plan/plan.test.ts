@@ -206,3 +206,22 @@ test("the chart and uninstall.sh do not take the ids of Kafka brokers, among whi
   deepStrictEqual(idsOf(1010, 200), { idBlock: 2000, nodeIds: [1010, 2001] })
   deepStrictEqual(idsOf(2001, 200), { idBlock: 2000, nodeIds: [2001, 2002] })
 })
+
+test("half of the disk limit holds 15 minutes of the sets' traffic", () => {
+  const fill = { startOffsets: 0, gapOffsets: 0, startMs: 0, ms: 0, bytes: 0 }
+  const gibOf = (ofSet: number | undefined, other: number | undefined, setTopics = ['events']): number[] => {
+    const selected = Object.entries({ events: ofSet, other }).map(([name, mib]) =>
+      topic({ name, bytesPerSecond: mib && mib * 2 ** 20 }),
+    )
+    const { localBytes, diskBytes = 0 } = estimate(
+      { selected, line: undefined },
+      { mode: 'joined', fill, lineBytesPerSecond: 1e9, setTopics },
+    )
+    return [localBytes / 2 ** 30, diskBytes / 2 ** 30]
+  }
+  deepStrictEqual(gibOf(10, 0, []), [2, 4])
+  deepStrictEqual(gibOf(10, 0), [18, 36])
+  deepStrictEqual(gibOf(1, 100), [13, 26])
+  deepStrictEqual(gibOf(100, undefined), [176, 352])
+  deepStrictEqual(gibOf(undefined, 0), [20, 40])
+})

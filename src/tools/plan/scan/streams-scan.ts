@@ -22,6 +22,8 @@ export interface StreamsApplication {
 
 export interface StreamsScan {
   readonly applications: readonly StreamsApplication[]
+  /** The topics of each transactional producer that writes several. */
+  readonly writtenTogether: readonly (readonly string[])[]
   /** The topics whose transactional producers are not all known. Each may be an output. */
   readonly unchecked: readonly string[]
   readonly transactionVersion: number | undefined
@@ -68,6 +70,7 @@ export async function scanStreams(
       const offsets = committed?.offsets.get(each.id)
       return { ...each, inputs: offsets && [...new Set(offsets.map(({ topic }) => topic))] }
     }),
+    writtenTogether: writtenTogetherBy(writers),
     unchecked: topics.filter(name => !isComplete(writers.get(name))),
     transactionVersion,
     deniesOffsets: described && deniedOperations(described[0], ['READ']).length > 0,
@@ -99,4 +102,11 @@ export function streamsApplications(
       return { id, internal, outputs, isTransactional: isKnown ? outputs.length > 0 : undefined }
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1))
+}
+
+/** Producers with the same topics share one list. */
+export function writtenTogetherBy(writers: Writers): string[][] {
+  const written = [...writers].flatMap(([topic, found]) => (found?.transactionalIds ?? []).map(id => ({ topic, id })))
+  const lists = [...Map.groupBy(written, ({ id }) => id).values()].map(same => same.map(({ topic }) => topic))
+  return [...new Map(lists.filter(list => list.length > 1).map(list => [list.join(), list])).values()]
 }
