@@ -20,6 +20,9 @@ const EXPORTS_SHOWN = 3
 export const cutText = ({ cut_age_ms: ageMs }: ConsistencySetData): string =>
   ageMs === null ? 'no cut' : `cut ${durationText(ageMs)} old`
 
+/** A failover would still end at the cut, but it would lose all that the source has committed since. */
+export const isStalled = ({ state, reason }: ConsistencySetData): boolean => state === 'CONSISTENT' && reason !== null
+
 /** What to show beside the state of a set. The reason of a stalled cut includes its age. */
 export function setDetails(set: ConsistencySetData): string {
   const members = `${counted(set.topics.length, 'topic')}, ${counted(set.groups.length, 'group')}`

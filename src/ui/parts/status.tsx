@@ -43,6 +43,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   TROUBLED: 'warn',
   DEGRADED: 'warn',
   IN_USE: 'warn',
+  STALLED: 'warn',
   STALE: 'warn',
   CLAMPED: 'warn',
   CONFLICT: 'warn',

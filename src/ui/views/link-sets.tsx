@@ -1,6 +1,6 @@
 /** The consistency sets of a link, with the state and the age of their cuts. */
 import type { ConsistencySetData } from '../../rest/schemas/consistency.ts'
-import { setDetails } from '../../rest/text/consistency-text.ts'
+import { isStalled, setDetails } from '../../rest/text/consistency-text.ts'
 import { Status } from '../parts/status.tsx'
 
 export function LinkSets({ sets }: { readonly sets: readonly ConsistencySetData[] }) {
@@ -11,10 +11,7 @@ export function LinkSets({ sets }: { readonly sets: readonly ConsistencySetData[
           <span>
             Consistency set <code>{set.name}</code>
           </span>
-          <Status
-            value={set.state}
-            health={set.state === 'CONSISTENT' && set.reason !== null ? 'DEGRADED' : undefined}
-          />
+          <Status value={isStalled(set) ? 'STALLED' : set.state} />
           <span class="muted">{setDetails(set)}</span>
         </p>
       ))}

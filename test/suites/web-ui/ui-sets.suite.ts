@@ -46,6 +46,7 @@ test('only a set whose cut advances is green', { skip }, async () => {
     'status bad',
     'status calm',
   ])
+  equal(await badges[1]?.textContent(), 'stalled')
   deepEqual([await seriousFindings(page), complaints], [[], []])
 })
 

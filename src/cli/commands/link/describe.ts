@@ -3,7 +3,7 @@
 import { durationText } from '../../../core/duration-text.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { RecoveryPointData } from '../../../rest/schemas/recovery.ts'
-import { setDetails } from '../../../rest/text/consistency-text.ts'
+import { isStalled, setDetails } from '../../../rest/text/consistency-text.ts'
 import { isProgress } from '../../../rest/text/health-text.ts'
 import { recoveryNotes } from '../../../rest/text/recovery-text.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -58,7 +58,8 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
       columns.push({
         heading: 'Consistency Set',
         key: '',
-        value: () => `${set.name}: ${set.state} (${setDetails(set)})`,
+        value: () =>
+          `${set.name}: ${context.terminal.outIsScreen && isStalled(set) ? 'STALLED' : set.state} (${setDetails(set)})`,
       })
   else if (sets) columns.push({ heading: 'Consistency Sets', key: 'consistency_sets', value: () => sets })
   if (catchUp)
