@@ -6,6 +6,7 @@ import type { Clock } from '../../core/async/clock.ts'
 import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import type { LostRange } from '../../core/vocabulary/lost-range.ts'
 import { isAmong, type TransactionId } from '../../core/vocabulary/transaction-id.ts'
+import { restartsAt } from '../../core/vocabulary/visible-end.ts'
 import { readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
 import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import { isForwardedBy, localProducerId } from '../../kafka/protocol/batches/forwarded-producer-id.ts'
@@ -27,6 +28,8 @@ export interface MirrorState {
   readonly lastStableOffset: number
   /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
   readonly visibleEnd?: number | undefined
+  /** Present with `visibleEnd`, which it exceeds if the log ends below its cut. */
+  readonly holdLimit?: number | undefined
   readonly leaderEpoch: number
   /** No batch on disk, not even below the log start. */
   readonly isEmpty: boolean
@@ -78,6 +81,7 @@ export class MirrorWriter {
       cleanedOffset,
       visibleEnd: isHeldBack ? visibleEnd : undefined,
     }
+    if (isHeldBack) Object.assign(state, { holdLimit: this.#partition.holdLimit })
     const missingRange = isPartial ? this.#partition.tails?.missingRange(this.#partition) : undefined
     if (missingRange)
       Object.assign(state, {
@@ -117,16 +121,17 @@ export class MirrorWriter {
   }
 
   /**
-   * Makes an empty log start at `offset`. Otherwise advances the log end to it, which leaves an offset gap. Consumers
-   * and followers pass a gap only with the batch after it, so the last offset of the gap gets a marker.
+   * Makes an empty log start at `offset`, unless that lies beyond its hold. Otherwise advances the log end to it, which
+   * leaves an offset gap. Consumers and followers pass a gap only with the batch after it, so the last offset of the gap
+   * gets a marker.
    */
   async startAt(offset: number): Promise<MirrorState> {
     const { log } = this.#partition
-    const isEmpty = (): boolean => log.logStartOffset === log.logEndOffset
+    const restarts = (): boolean => restartsAt(this.state(), offset)
     // A restart forgets the producers.
-    if (!isEmpty()) await this.completeProducers()
+    if (!restarts()) await this.completeProducers()
     return await this.#write(async () => {
-      if (isEmpty()) {
+      if (restarts()) {
         await restartEmpty(this.#partition, offset)
         this.#partition.truncated()
       } else if (offset > log.logEndOffset) await this.#appendResets([this.#unusedProducerId()], offset - 1)

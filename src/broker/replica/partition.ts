@@ -46,7 +46,12 @@ export class Partition extends Replica {
 
   /** The end of what consumers and followers can see. It is the log end, unless the topic is held back. */
   override get visibleEnd(): number {
-    return Math.min(this.log.logEndOffset, Math.max(this.#hold.limit, this.highWatermark))
+    return Math.min(this.log.logEndOffset, this.holdLimit)
+  }
+
+  /** The offset up to which the log may become visible. Infinite without a hold. */
+  get holdLimit(): number {
+    return Math.max(this.#hold.limit, this.highWatermark)
   }
 
   get isHeldBack(): boolean {

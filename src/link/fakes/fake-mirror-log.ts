@@ -13,6 +13,7 @@ import {
 import type { LostRange } from '../../core/vocabulary/lost-range.ts'
 import type { RetentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import { isAmong, type TransactionId } from '../../core/vocabulary/transaction-id.ts'
+import { restartsAt } from '../../core/vocabulary/visible-end.ts'
 import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import {
   type BatchHeader,
@@ -137,7 +138,12 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     return {
       ...state,
       ...known,
-      ...(hold.isActive && { visibleEnd, highWatermark: visibleEnd, replicasEnd: visibleEnd }),
+      ...(hold.isActive && {
+        visibleEnd,
+        holdLimit: Math.max(hold.limit, visibleEnd),
+        highWatermark: visibleEnd,
+        replicasEnd: visibleEnd,
+      }),
       ...(missingRange && { missingRange, loss: 'only broker 3 may have the records' }),
       ...(lostRange && lostRange.from < logEndOffset && { lostRange, loss: 'records are lost' }),
     }
@@ -182,7 +188,7 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
   startAt(offset: number): Promise<MirrorLogState> {
     return this.#process.effect('start at', () => {
       const partition = this.#partition
-      if (partition.logStartOffset === partition.logEndOffset) {
+      if (restartsAt(this.state(), offset)) {
         partition.logStartOffset = offset
         partition.isEmpty = true
       }
@@ -200,7 +206,7 @@ export class FakeMirrorLog implements MirrorLog, LockstepLog {
     return this.#process.effect('raise log start', () => {
       checkStart('the fake log', offset, evidence)
       const partition = this.#partition
-      partition.logStartOffset = Math.max(partition.logStartOffset, Math.min(offset, partition.logEndOffset))
+      partition.logStartOffset = Math.max(partition.logStartOffset, Math.min(offset, partition.visibleEnd))
       partition.batches = partition.batches.filter(batch => batch.header.lastOffset >= partition.logStartOffset)
       return this.state()
     })

@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../../core/uuid.ts'
 import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
+import { restartsAt } from '../../core/vocabulary/visible-end.ts'
 import type { LogSupervisor, MirrorLogState, NodeLog } from './logs.ts'
 
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'
@@ -58,8 +59,8 @@ export interface MirrorLog extends NodeLog {
   /** Removes markers that another leader has appended, and rejects if there are records. Call it before any write. */
   reclaim(): Promise<void>
   /**
-   * Makes an empty log begin at `offset`, or moves the log end forward to it and leaves an offset gap. A supervised log
-   * shows its progress in `fillingTo`, and `reclaim` completes a start that was interrupted.
+   * Makes the log begin at `offset` if `restartsAt` allows that. Otherwise moves the log end forward to it and leaves an
+   * offset gap. A supervised log shows its progress in `fillingTo`, and `reclaim` completes an interrupted start.
    */
   startAt(offset: number): Promise<MirrorLogState>
   /**
@@ -94,8 +95,9 @@ export interface MirrorLog extends NodeLog {
  * has emptied continues at its log end offset.
  */
 export function resumeOffset(log: Pick<MirrorLog, 'state'>, startOffset: number): number {
-  const { logStartOffset, logEndOffset } = log.state()
-  return logStartOffset === 0 && logEndOffset === 0 ? startOffset : logEndOffset
+  const state = log.state()
+  // A partition that is newer than the cut stays empty in it. Its first fetch then skips the deleted offsets.
+  return state.logEndOffset === 0 && restartsAt(state, startOffset) ? startOffset : state.logEndOffset
 }
 
 /** Prepares a log for mirroring, or for a stop if it was never fetched. */

@@ -11,6 +11,8 @@ export interface MirrorLogState {
   readonly lastStableOffset?: number
   /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
   readonly visibleEnd?: number | undefined
+  /** Present with `visibleEnd`, which it exceeds if the log ends below its cut. */
+  readonly holdLimit?: number | undefined
   readonly leaderEpoch: number
   /** True if the log has no batch, even below its start offset. Its first batch may then begin below the log end. */
   readonly isEmpty: boolean

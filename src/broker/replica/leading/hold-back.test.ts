@@ -177,3 +177,24 @@ test('the hidden bytes are those beyond the hold', async t => {
   await leader.hold(undefined)
   strictEqual(leader.partition.hiddenBytes, 0)
 })
+
+for (const next of [20, 2 ** 32])
+  test(`an empty log that skips to offset ${next} stays at its hold, also after a restart`, async t => {
+    const leader = await openLeader(t, { hold: at(10) })
+    const offsetsOf = ({ log, highWatermark, visibleEnd }: Partition): number[] => [
+      log.logStartOffset,
+      highWatermark,
+      visibleEnd,
+      log.logEndOffset,
+    ]
+    await leader.writer().startAt(10)
+    deepStrictEqual(offsetsOf(leader.partition), [10, 10, 10, 10])
+    await leader.writer().startAt(next)
+    await leader.append(plain)
+    deepStrictEqual(offsetsOf(leader.partition), [10, 10, 10, next + 1])
+    await leader.reopen('unknown')
+    await leader.hold(at(10))
+    deepStrictEqual(offsetsOf(leader.partition), [10, 10, 10, next + 1])
+    await leader.writer().dropHidden(10)
+    deepStrictEqual(offsetsOf(leader.partition), [10, 10, 10, 10])
+  })

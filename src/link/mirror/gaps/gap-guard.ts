@@ -8,6 +8,7 @@
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { restartsAt } from '../../../core/vocabulary/visible-end.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import { type FetchedBatches, SourceError, type SourceFailure } from '../../ports/index.ts'
@@ -206,9 +207,10 @@ export class GapGuard {
     const { copies, ledger, clock, compaction, followsLogStart, report } = this.#options
     const state = copies.log.state()
     const { logStartOffset, logEndOffset, leaderEpoch } = state
-    // An empty log restarts at `next` without its producers.
-    if (logStartOffset === logEndOffset) return
-    if (compaction().isCompacted && !followsLogStart()) await report('lost_tombstone', unknownKeysMessage(earliest))
+    // A log that restarts at `next` forgets its producers.
+    if (restartsAt(state, next)) return
+    if (logStartOffset < logEndOffset && compaction().isCompacted && !followsLogStart())
+      await report('lost_tombstone', unknownKeysMessage(earliest))
     if (copies.log.openTransactions().length === 0) return
     const scan = new LogScan(copies, earliest, Buffer.alloc(0))
     const markers = await this.#queued(0, () => findLostMarkers(scan, { deletedTo: next, mayHaveExpired: true }))

@@ -6,6 +6,7 @@
 
 import type { TruncationEvidence } from '../../../core/vocabulary/evidence.ts'
 import { evidenceToTruncate, type LostRange, lossText } from '../../../core/vocabulary/lost-range.ts'
+import { restartsAt } from '../../../core/vocabulary/visible-end.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { MirrorLog } from '../../ports/index.ts'
 import type { IncidentKind } from '../../state/records/mirror-history.ts'
@@ -32,7 +33,7 @@ export interface TruncationParts extends RepairParts {
  * also deletes the records below the gap. Resolves to the loss, if there was one.
  */
 export async function skipDeleted(
-  { copies, report }: RepairParts,
+  { copies, ledger, report }: RepairParts,
   {
     earliest,
     followLogStart,
@@ -57,21 +58,26 @@ export async function skipDeleted(
   // Unless they are dropped or aborted here, they would block read_committed consumers forever.
   if (followLogStart) await log.raiseLogStart(logEndOffset, { reason: 'source_log_start', sourceLogStart: earliest })
   await closeTransactions(next)
+  // The marker that ends an offset gap would count as foreign in a leader epoch that the ledger lacks.
+  if (!restartsAt(log.state(), next)) await ledger.extend([], log.state())
   if (log.state().logEndOffset < next) await log.startAt(next)
   return { lost, message }
 }
 
 /**
- * The source's log may start inside a batch, and a fetch returns that batch whole. A mirror that has records must
+ * The source's log may start inside a batch, and a fetch returns that batch whole. A log that does not restart must
  * therefore continue at the batch's base offset.
  */
 async function firstBatchOffset(copies: BothCopies, earliest: number): Promise<number> {
   const { source, sourceTopic, partition, log, signal } = copies
-  const { logStartOffset, logEndOffset } = log.state()
-  if (logStartOffset === logEndOffset) return earliest
+  const { logStartOffset, logEndOffset, isEmpty } = log.state()
+  if (restartsAt(log.state(), earliest)) return earliest
   const bytes = await source.readBatches(sourceTopic, partition, { offset: earliest, maxBytes: 1, signal })
   const baseOffset = batchesIn(bytes).next().value?.baseOffset ?? earliest
-  return baseOffset >= logEndOffset ? Math.min(earliest, baseOffset) : earliest
+  // The first batch of an empty log may begin below its end.
+  return baseOffset >= logEndOffset || (isEmpty && logStartOffset === logEndOffset)
+    ? Math.min(earliest, baseOffset)
+    : earliest
 }
 
 /**
