@@ -1,9 +1,11 @@
 /** The consistency sets that a plan proposes, from what the source shows of its Streams applications. */
-import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { SETS_KEY, setsOf } from '../../link/config/consistency-configs.ts'
 import { parseLinkConfigs } from '../../link/config/link-configs.ts'
-import { proposeSets, type SetFacts, withProposedSets } from './consistency-sets.ts'
+import { type Proposal, proposeSets, withProposedSets } from './consistency-sets.ts'
+import { failoverParts } from './files/runbook.ts'
+import type { Plan } from './plan.ts'
 import {
   type StreamsApplication,
   type StreamsScan,
@@ -25,7 +27,7 @@ interface Case extends Partial<StreamsScan> {
   readonly unselected?: string[]
 }
 
-function proposal({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*', unselected = [], ...more }: Case) {
+function planOf({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*', unselected = [], ...more }: Case) {
   const streams = {
     applications: [COUNTER],
     writtenTogether: [],
@@ -44,8 +46,10 @@ function proposal({ mode = 'joined', hidesTopics, connectOffsets = [], group = '
     groupFilters: [{ name: group, patternType: 'LITERAL', filterType: 'INCLUDE', topicTypes: [] }],
   }
   const facts = { source, choice: { mode }, applications: { connectOffsets }, hidesTopics: hidesTopics ?? false }
-  return proposeSets(facts as unknown as SetFacts)
+  return { ...facts, request: { link: 'west' } } as unknown as Plan
 }
+
+const proposal = (facts: Case): Proposal => proposeSets(planOf(facts))
 
 test('an application is recognized by its group type, its internal topics or its transactional ids', () => {
   const by = (id: string) => ({ transactionalIds: [`${id}-0b9d2c1e-7a41-4f0c-9d55-3c1f6e8a2b70-1`], unnamed: 0 })
@@ -145,6 +149,7 @@ test('a set has all topics that a transactional producer of its topics writes, a
   const { sets, findings } = proposal({ writtenTogether })
   deepStrictEqual(sets[0]?.topics, ['audit', 'counter-store-changelog', 'counts', 'events', 'ledger', 'counter-*'])
   match(findings[0]?.message ?? '', /It includes audit, ledger, which/)
+  match(findings[0]?.message ?? '', /write rate of .* is unknown, .* outage of 15 min/)
   const applications = [COUNTER, application('books', ['ledger'], [])]
   deepStrictEqual(
     proposal({ applications, writtenTogether }).sets.map(({ groups }) => groups),
@@ -156,4 +161,10 @@ test('the topics that are written together are those of one transactional id', (
   const by = (...transactionalIds: string[]) => ({ transactionalIds, unnamed: 0 })
   const writers = new Map(Object.entries({ a: by('x', 'y'), b: by('x', 'y'), c: by('z'), d: undefined }))
   deepStrictEqual(writtenTogetherBy(writers), [['a', 'b']])
+})
+
+test('the failover of a runbook requires the cut only if the plan has a set', () => {
+  const text = (facts: Case): string => failoverParts(planOf(facts), String).join('\n')
+  match(text({}), /--require-cut --wait.*If it refuses a set.*without `--require-cut`/s)
+  doesNotMatch(text({ mode: 'client' }), /require-cut/)
 })

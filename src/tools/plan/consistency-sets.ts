@@ -1,11 +1,11 @@
 /** Proposes a consistency set for each Kafka Streams application that qualifies, and says why another does not. */
 
+import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type Finding, finding } from '../../core/vocabulary/findings.ts'
 import { topicNameProblem } from '../../link/config/config-values.ts'
 import { type ConsistencySet, DEFAULT_HOLD_MS, SETS_KEY } from '../../link/config/consistency-configs.ts'
 import { isSelected } from '../../link/config/name-filters.ts'
-import { durationText } from '../demo/number-text.ts'
 import type { PlanDraft } from './plan.ts'
 import type { StreamsApplication } from './scan/streams-scan.ts'
 

@@ -165,7 +165,7 @@ function linkStep({ plan, lockstep, file }: Writing<Plan>): Step {
 
 export const setsText = (plan: Plan, linksFile: string): string | false =>
   proposeSets(plan).sets.length > 0 &&
-  `To let Kafka Streams fail over exactly once, uncomment \`mirror.consistency.sets\` in \`${linksFile}\`. **First check that each set has every output topic of its applications,** because the link cannot detect a missing one (docs/exactly-once.md).`
+  `To let Kafka Streams fail over exactly once, uncomment \`mirror.consistency.sets\` in \`${linksFile}\`. **First check that each set has every output topic of its applications,** because the set loses its cut when they write another topic of the link (docs/exactly-once.md).`
 
 const failbackPage = ({ failback }: Plan): string =>
   `\`${join(failback?.swapped.request.directory ?? '', 'RUNBOOK.md')}\``
@@ -236,9 +236,20 @@ function finishStep({ plan, lockstep, file, uninstall }: Writing): Step {
   return { title: 'Finish', parts }
 }
 
+/** `--require-cut` has no effect while the proposed sets are still a comment. */
+export function failoverParts(plan: Plan, lockstep: Writing['lockstep']): Step['parts'] {
+  const hasSets = proposeSets(plan).sets.length > 0
+  return [
+    block(
+      lockstep(`mirror failover --link ${plan.request.link} --pattern '.*'${hasSets ? ' --require-cut' : ''} --wait`),
+    ),
+    hasSets &&
+      'The command refuses the topics of a consistency set that would not end at its cut, and fails over the others. If it refuses a set, keep that application stopped, remove the cause that the result names, and repeat the command. If you cannot remove the cause, repeat the command without `--require-cut`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/exactly-once.md).',
+  ]
+}
+
 function recoverySteps({ plan, lockstep, file }: Writing<Plan>): Step[] {
   const { link } = plan.request
-  const failover = `mirror failover --link ${link} --pattern '.*'`
   const rehearse = [
     'The drill reports whether a failover would work, and what it would lose and repeat. It changes no mirror, and exits with 3 until the first copy is complete and has a recovery point.',
     block(lockstep(`drill --link ${link} --report-dir ${file('drills')}`)),
@@ -246,7 +257,7 @@ function recoverySteps({ plan, lockstep, file }: Writing<Plan>): Step[] {
   ]
   const act = [
     'A failover cannot be undone. If clients can still write to the source, stop them first. If the source will return in time, wait: mirroring resumes by itself. `--dry-run` shows the cost first.',
-    block(lockstep(`${failover} --wait`)),
+    ...failoverParts(plan, lockstep),
     `${restartText(destinationOf(plan))} Groups resume at the recovery point, and repeat later records.` +
       (plan.applications.streams.length > 0 ? ' Start Kafka Streams with an empty `state.dir`.' : '') +
       (proposeSets(plan).sets.length > 0
