@@ -259,3 +259,31 @@ test('the lag is an upper bound of the lost records only for topics that end at 
   match(out, /Lost +80 records of clicks\. Up to 80 records of orders\./)
   match((await lockstep(engine, FAILOVER)).err, /left up to 80 records of 1 topic beyond.*left at least 80 records/s)
 })
+
+test('a failover names every export, and prints one unbroken command for the inputs', async () => {
+  const engine = engineWith(String, [])
+  const file = '/my exports/orders-2030-01-31T09-59-00-000Z/0/00000000000000000009.log'
+  engine.rows = ['orders', 'bank-repartition'].map((topic): AlterMirrorRow => {
+    const { consistency, ...row } = rowAtCut(topic, 'bank', 4)
+    ok(consistency)
+    const canWriteBack = topic === 'orders'
+    const paths = [
+      { nodeId: 1001, path: consistency.exportDirectory ?? '' },
+      ...(canWriteBack ? [{ nodeId: 1002, path: file }] : []),
+    ]
+    return {
+      ...row,
+      consistency: { ...consistency, exports: { paths, unknownNodes: [1003], canWriteBack } },
+    }
+  })
+  const report = ['mirror', 'failover-report', '--link', 'west']
+  for (const args of [FAILOVER, report, [...report, '--details']]) {
+    const { out } = await lockstep(engine, args, undefined, 80)
+    deepStrictEqual(out.match(/lockstep tail produce.*/g), [
+      `lockstep tail produce /exports/orders-2030-01-31T10-00-00-000Z '${file}' --bootstrap-server HOST:PORT`,
+    ])
+    const text = out.replace(/\s+/g, ' ')
+    match(text, /exports of node 1003 are unknown.* copy them from nodes 1001, 1002/)
+    if (args.includes('--details')) match(text, /bank-repartition-2030.* node 1002 has exported \/my exports\/orders/)
+  }
+})

@@ -13,6 +13,7 @@ import type { NodeFileSystem } from '../broker/log/node-file-system.ts'
 import { CLUSTER_METADATA_TOPIC } from '../broker/metadata/topic-names.ts'
 import type { HeldTopicsFile } from '../broker/replica/held-topics.ts'
 import type { ExportFiles, HiddenExport } from '../broker/replica/hidden-exports.ts'
+import { exportContents } from '../broker/replica/hidden-exports.ts'
 import type { ReplicaPeers } from '../broker/replica/replica-peers.ts'
 import { ReplicaSet } from '../broker/replica/replica-set.ts'
 import { SEGMENT_SHARE } from '../broker/replica/tail/local-limit.ts'
@@ -117,14 +118,25 @@ async function openHeldTopics(fs: NodeFileSystem, path: string): Promise<HeldTop
 async function openExportFiles(fs: NodeFileSystem, settings: StorageOptions['settings']): Promise<ExportFiles> {
   const { dataDirectory, exportDirectory } = settings
   const path = `${dataDirectory}/lockstep-hidden-exports`
-  const lines = parseCheckpoint((await loadText(fs, path)) ?? '', 7) ?? []
-  const lineOf = ({ topic, topicId, digest, partition, baseOffset, endOffset, timeMs }: HiddenExport): string =>
-    [topic, topicId, digest, partition, baseOffset, endOffset, timeMs].join(' ')
+  const text = (await loadText(fs, path)) ?? ''
+  // Release 0.5.0 did not store the content.
+  const lines = parseCheckpoint(text, 8) ?? parseCheckpoint(text, 7) ?? []
+  const lineOf = ({
+    topic,
+    topicId,
+    digest,
+    partition,
+    baseOffset,
+    endOffset,
+    timeMs,
+    content,
+  }: HiddenExport): string => [topic, topicId, digest, partition, baseOffset, endOffset, timeMs, content].join(' ')
   return {
     ...tailExports(exportDirectoryOf(exportDirectory, dataDirectory)),
-    pending: lines.map(([topic = '', topicId, digest = '', ...numbers]) => {
-      const [partition = -1, baseOffset = -1, endOffset = -1, timeMs = 0] = numbers.map(Number)
-      return { topic, topicId: topicId as Uuid, digest, partition, baseOffset, endOffset, timeMs }
+    pending: lines.map(([topic = '', topicId, digest = '', ...rest]) => {
+      const [partition = -1, baseOffset = -1, endOffset = -1, timeMs = 0] = rest.map(Number)
+      const content = exportContents.find(each => each === rest[4]) ?? 'unknown'
+      return { topic, topicId: topicId as Uuid, content, digest, partition, baseOffset, endOffset, timeMs }
     }),
     savePending: pending => saveFile(fs, path, formatCheckpoint(pending.map(lineOf))),
   }

@@ -11,6 +11,7 @@ import type {
   NewTopic,
   PartitionGrowth,
 } from '../../broker/metadata/controller-port.ts'
+import { lockstepNodes } from '../../broker/metadata/lockstep-nodes.ts'
 import type { MetadataDelta } from '../../broker/metadata/metadata-delta.ts'
 import {
   ConfigResourceType,
@@ -41,6 +42,7 @@ import type {
   DestinationAdmin,
   DestinationTopic,
   DestinationTopicConfig,
+  FormerLeaders,
   HoldBack,
 } from '../../link/ports/index.ts'
 import { accessOf, aclsOf, createAcls, deleteAcls } from './cluster-acls.ts'
@@ -62,7 +64,10 @@ export interface ClusterDestinationOptions {
   /** The server's properties file: defaults of topic configs come from it. */
   readonly file: ReadonlyMap<string, string>
   readonly controller: Controller
-  readonly replicas: Pick<ReplicaSet, 'lookup' | 'clock' | 'flushSoon' | 'storageFailed'> & { readonly held?: HoldBack }
+  readonly replicas: Pick<ReplicaSet, 'lookup' | 'clock' | 'flushSoon' | 'storageFailed'> & {
+    readonly held?: HoldBack
+    readonly hiddenExports?: ReplicaSet['hiddenExports']
+  }
   readonly groupOffsetRetentionMs: () => number
   /** `authorizer.class.name` is set: ACLs have an effect. */
   readonly hasAuthorizer: boolean
@@ -125,6 +130,21 @@ export abstract class ClusterDestination implements ImageSubscriber {
 
   get holdBack(): HoldBack | undefined {
     return this.#options.replicas.held
+  }
+
+  get formerLeaders(): FormerLeaders | undefined {
+    const {
+      brokerId: nodeId,
+      controller,
+      replicas: { hiddenExports },
+    } = this.#options
+    return (
+      hiddenExports && {
+        nodeId,
+        nodeIds: () => lockstepNodes(controller.image).map(({ brokerId }) => brokerId),
+        exportsOf: topicId => hiddenExports.of(topicId, controller.image.topics.get(topicId)?.partitions.length ?? 0),
+      }
+    )
   }
 
   get clusterId(): string {

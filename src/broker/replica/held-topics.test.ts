@@ -1,6 +1,7 @@
 /** Which topics a node holds back: before and after the replay of the link state, in its file, and within its limit. */
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
@@ -16,7 +17,14 @@ const holding = (...topicIds: Uuid[]) => new Map<Uuid, TopicHold>(topicIds.map(t
 function startNode(topicIds: readonly Uuid[] = [], bytesMax?: number) {
   const partitions = [ORDERS, ORDERS, CLICKS].map((topicId, index) => {
     const holds: (Hold | undefined)[] = []
-    return { topicId, index: index % 2, hiddenBytes: 0, holds, holdBack: (hold?: Hold) => void holds.push(hold) }
+    return {
+      topicId,
+      index: index % 2,
+      hiddenBytes: 0,
+      appendedBytes: 0,
+      holds,
+      holdBack: (hold?: Hold) => void holds.push(hold),
+    }
   })
   const writes: (PromiseWithResolvers<void> & { readonly ids: readonly string[] })[] = []
   const save = (ids: readonly string[]): Promise<void> => {
@@ -24,13 +32,15 @@ function startNode(topicIds: readonly Uuid[] = [], bytesMax?: number) {
     writes.push(write)
     return write.promise
   }
+  const clock = new ManualClock()
   const held = new HeldTopics({
     file: { topicIds, save },
     partitions: () => partitions,
     bytesMax,
+    clock,
     logger: silentLogger,
   })
-  return { held, partitions, writes }
+  return { held, partitions, writes, clock }
 }
 
 test('a stored topic has an unknown hold until the replay, which releases it if its cut is gone', () => {
@@ -105,4 +115,20 @@ test('a hold is not durable after a failed write without it, which may have repl
   await turns()
   held.set(holding(ORDERS))
   strictEqual(held.isDurable(ORDERS), false)
+})
+
+test('the held topics fill their room at their average rate, which is unknown at first and forgets old traffic', async () => {
+  const { held, partitions, clock } = startNode([], 1024)
+  held.set(holding(ORDERS))
+  const fillAfter = async (ms: number, bytesPerMs: number): Promise<number | undefined> => {
+    await clock.advance(ms)
+    for (const partition of partitions) partition.appendedBytes += ms * bytesPerMs
+    return held.fillPerMs()
+  }
+  deepStrictEqual(
+    [held.fillPerMs(), await fillAfter(30_000, 2), await fillAfter(30_000, 0)],
+    [undefined, undefined, 2 / 512],
+  )
+  await fillAfter(1_800_000, 1)
+  deepStrictEqual([await fillAfter(1_800_000, 4), startNode().held.fillPerMs()], [8 / 512, 0])
 })

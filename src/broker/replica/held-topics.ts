@@ -2,10 +2,13 @@
  * The topics that the link engine holds back on this node. Their ids are stored, because a restarted node leads before
  * it has replayed the link state, and would otherwise show its whole logs.
  */
+
+import type { Clock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { TopicHold, VisibleEnd } from '../../core/vocabulary/visible-end.ts'
+import { AppendRates } from './append-rates.ts'
 import type { Hold } from './leading/hold-back.ts'
 import type { Partition } from './partition.ts'
 import { HIDDEN_SHARE_MAX } from './tail/local-limit.ts'
@@ -17,9 +20,12 @@ export interface HeldTopicsFile {
 
 interface HeldTopicsOptions {
   readonly file: HeldTopicsFile | undefined
-  readonly partitions: () => Iterable<Pick<Partition, 'topicId' | 'index' | 'hiddenBytes' | 'holdBack'>>
+  readonly partitions: () => Iterable<
+    Pick<Partition, 'topicId' | 'index' | 'hiddenBytes' | 'appendedBytes' | 'holdBack'>
+  >
   /** `lockstep.log.local.max.bytes` */
   readonly bytesMax: number | undefined
+  readonly clock: Clock
   readonly logger: Logger
 }
 
@@ -27,6 +33,7 @@ const NOTHING: VisibleEnd = { end: 0, stableEnd: 0 }
 
 export class HeldTopics {
   readonly #options: HeldTopicsOptions
+  readonly #rates: AppendRates
   /** Undefined until the link state is replayed. */
   #holds: ReadonlyMap<string, TopicHold> | undefined
   /** The topics that the file has for certain. */
@@ -39,6 +46,7 @@ export class HeldTopics {
 
   constructor(options: HeldTopicsOptions) {
     this.#options = options
+    this.#rates = new AppendRates(options.clock)
     this.#stored = new Set(options.file?.topicIds)
   }
 
@@ -76,6 +84,15 @@ export class HeldTopics {
       if (topicIds.has(topicId)) own += hiddenBytes
     }
     return all > HIDDEN_SHARE_MAX * bytesMax ? own / all : 0
+  }
+
+  fillPerMs(): number | undefined {
+    const { bytesMax, partitions } = this.#options
+    if (bytesMax === undefined) return 0
+    const held = [...partitions()].filter(({ topicId }) => this.#holds?.has(topicId))
+    const rates = held.map(partition => this.#rates.bytesPerMs(partition))
+    if (!rates.every(rate => rate !== undefined)) return undefined
+    return rates.reduce((sum, rate) => sum + rate, 0) / (HIDDEN_SHARE_MAX * bytesMax)
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,9 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock as clock } from '../../core/async/clock.ts'
+import { randomUuid, ZERO_UUID } from '../../core/uuid.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import { HiddenExports } from './hidden-exports.ts'
 
 const batchAt = (baseOffset: number, timestamp = 1n) =>
@@ -75,4 +77,29 @@ test('an export that fails is logged, and does not stop the follower', async () 
   const { written, errors, files, restart } = disk(new Error('ENOSPC'))
   await restart().save(replicaWith(4), 4)
   deepEqual([errors, written, files.pending], [['could not export the records beyond the cut'], [], []])
+})
+
+test('an export is listed while it has records beyond the cut, unless the replica may have more to export', async () => {
+  const listed = async (batches: Buffer[], more: object = {}): Promise<boolean[] | undefined> => {
+    const { restart } = disk()
+    await restart().save(replicaWith(4, batches, { topicId: ZERO_UUID }), 4)
+    const exports = restart(replicaWith(6, batches, more))
+    await exports.discardRefetched()
+    deepEqual(exports.of(randomUuid(), 1), [])
+    return exports.of(ZERO_UUID, 2)?.map(({ isPlain }) => isPlain)
+  }
+  const producer = { producerId: 7n, producerEpoch: 0 }
+  const records = [1n, 1n].map(timestamp => ({ timestamp, key: null, value: null }))
+  const inTransaction = buildBatch({ baseOffset: 4, records, ...producer, baseSequence: 0, transactional: true })
+  const marker = buildEndMarker({
+    type: 'commit',
+    ...producer,
+    coordinatorEpoch: 0,
+    timestamp: 1n,
+    offset: 7,
+    leaderEpoch: 0,
+  })
+  deepEqual(await listed(HIDDEN, { log: { logStartOffset: 6 } }), [true])
+  deepEqual([await listed([inTransaction, batchAt(6)]), await listed([marker])], [[false], []])
+  deepEqual(await listed(HIDDEN, { mayDropHidden: true }), undefined)
 })

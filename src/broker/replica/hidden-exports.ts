@@ -9,15 +9,20 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ExportEvidence } from '../../core/vocabulary/evidence.ts'
-import type { ExportedTail, TailExports } from '../../core/vocabulary/tail-export.ts'
+import type { ExportedTail, FormerExport, TailExports } from '../../core/vocabulary/tail-export.ts'
+import { type BatchHeader, isControl, isTransactional } from '../../kafka/protocol/batches/batch-header.ts'
 import { scanReads } from '../../kafka/protocol/batches/batch-scan.ts'
 import type { Replica } from './replica.ts'
+
+export const exportContents = ['markers', 'plain', 'transactions', 'unknown'] as const
 
 export interface HiddenExport extends ExportedTail {
   readonly topicId: Uuid
   readonly endOffset: number
   /** Of the offsets and CRCs of its batches. */
   readonly digest: string
+  /** `transactions` if any record belongs to one. It is `unknown` for an export of release 0.5.0. */
+  readonly content: (typeof exportContents)[number]
 }
 
 export interface ExportFiles extends TailExports {
@@ -69,13 +74,28 @@ export class HiddenExports {
     const tail = { topic, topicId, partition, baseOffset, endOffset, timeMs: clock.nowMs() }
     try {
       const hash = createHash('sha256')
-      await files.write(tail, rangeIn(log, tail, hash))
+      let content: HiddenExport['content'] = 'markers'
+      const note = (header: BatchHeader): void => {
+        if (!isControl(header) && content !== 'transactions')
+          content = isTransactional(header) ? 'transactions' : 'plain'
+      }
+      await files.write(tail, rangeIn(log, tail, hash, note))
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
-      this.#pending.add({ ...tail, digest: hash.digest('hex') })
+      this.#pending.add({ ...tail, content, digest: hash.digest('hex') })
       await this.#list.call()
     } catch (error) {
       logger.error('could not export the records beyond the cut', { partition: name, error: messageOf(error) })
     }
+  }
+
+  /** The exports whose records the topic may still lack. Null while a replica may have yet to export some. */
+  of(topicId: Uuid, partitions: number): FormerExport[] | null {
+    const { files, replicaOf } = this.#options
+    const replicas = Array.from({ length: partitions }, (_, index) => replicaOf(topicId, index))
+    if (replicas.some(each => each?.mayDropHidden && each.log.logEndOffset > each.highWatermark)) return null
+    return [...this.#pending]
+      .filter(tail => tail.topicId === topicId && tail.content !== 'markers')
+      .map(tail => ({ ...tail, path: files.pathOf(tail), isPlain: tail.content === 'plain' }))
   }
 
   /** Offsets prove nothing: the source may have deleted the records, or replaced them in an unclean election. */
@@ -84,8 +104,10 @@ export class HiddenExports {
     const { size } = this.#pending
     for (const tail of this.#pending) {
       const replica = replicaOf(tail.topicId, tail.partition)
+      // A failover must name the export for as long as it has records beyond the cut.
+      if (replica && replica.highWatermark < tail.endOffset) continue
       // Until its truncation, a log has the very batches that were exported.
-      const isCommitted = replica !== undefined && !replica.mayDropHidden && replica.highWatermark >= tail.endOffset
+      const isCommitted = replica !== undefined && !replica.mayDropHidden
       const isGone = replica !== undefined && replica.log.logStartOffset > tail.baseOffset
       const committedDigest = isCommitted && !isGone ? await this.#digestIn(replica, tail) : undefined
       if (committedDigest || isGone || clock.nowMs() - tail.timeMs > PENDING_MS_MAX) this.#pending.delete(tail)
@@ -119,6 +141,7 @@ async function* rangeIn(
   log: Replica['whole'],
   { baseOffset: from, endOffset: to }: ExportedRange,
   hash: Hash,
+  note: (header: BatchHeader) => void = () => {},
 ): AsyncGenerator<Buffer> {
   const read = async (offset: number): Promise<Buffer> => {
     const result = await log.read({ offset, maxBytes: READ_BYTES, maxOffset: to, minOneBatch: true })
@@ -127,6 +150,7 @@ async function* rangeIn(
   }
   for await (const { headers, batches } of scanReads({ from, to, read, emptyRead: 'no-more-batches' })) {
     for (const { lastOffset, crc } of headers) hash.update(`${lastOffset} ${crc} `)
+    for (const header of headers) note(header)
     yield batches
   }
 }

@@ -58,11 +58,11 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   readonly clock: Clock
   readonly deletions: DeletionLog
   readonly held: HeldTopics
+  readonly hiddenExports: HiddenExports | undefined
   readonly followerSegments: FollowerSegments | undefined
   readonly #options: ReplicaSetOptions
   readonly #logger: Logger
   readonly #hosted = new HostedReplicas()
-  readonly #hiddenExports: HiddenExports | undefined
   readonly #flush: BackgroundFlush
   readonly #reopening: Reopening
   /** Role changes that follow from metadata, from a reopened log and from the truncation guard must not interleave. */
@@ -84,12 +84,13 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
       file: options.heldTopics,
       partitions: () => this.partitions,
       bytesMax,
+      clock: options.clock,
       logger: this.#logger,
     })
     const { exportFiles: files, clock } = options
     const replicaOf = (topicId: Uuid, index: number): Replica | undefined =>
       this.#hosted.get(replicaKey(topicId, index))
-    this.#hiddenExports = options.peers && files && new HiddenExports({ files, replicaOf, clock, logger: this.#logger })
+    this.hiddenExports = options.peers && files && new HiddenExports({ files, replicaOf, clock, logger: this.#logger })
     this.#settings = new SettingsOfTopics(options)
     this.#reopening = new Reopening(options)
     this.#flush = new BackgroundFlush({
@@ -221,7 +222,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   async close(): Promise<void> {
     this.#closed = true
     this.#expiry.cancel()
-    this.#hiddenExports?.close()
+    this.hiddenExports?.close()
     this.#flush.close()
     this.#reopening.close()
     await this.#peers?.close()
@@ -277,7 +278,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     const hold = this.held.of(topic.id, index)
     const replica = leads
       ? new Partition({ ...options, context, hold })
-      : new FollowedPartition(options, hold && this.#hiddenExports)
+      : new FollowedPartition(options, hold && this.hiddenExports)
     if (replica instanceof Partition) await replica.lead(assignment)
     if (this.#closed) return
     this.#hosted.set(key, replica)
@@ -380,7 +381,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     this.#peers?.guard.forget(key)
     const name = `${topic.name}-${index}`
     if (replica) await this.#retire(replica, removedReplica(name, why))
-    if (replica?.isHeldBack && why === 'moved') await this.#hiddenExports?.save(replica, replica.highWatermark)
+    if (replica?.isHeldBack && why === 'moved') await this.hiddenExports?.save(replica, replica.highWatermark)
     try {
       const removed = { topic: topic.name, topicId: topic.id, index, log: replica?.log }
       await deleteReplicaLog({ ...this.#options, deletions: this.deletions }, removed, evidence)

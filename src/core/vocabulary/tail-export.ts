@@ -19,3 +19,11 @@ export interface TailExports {
   /** Rejects if no export could be created. Changes nothing. */
   assertWritable?(): Promise<void>
 }
+
+/** The records beyond a cut that a node exported when it lost the leadership of a partition. */
+export interface FormerExport extends ExportedTail {
+  readonly endOffset: number
+  readonly path: string
+  /** True if no record belongs to a transaction. */
+  readonly isPlain: boolean
+}

@@ -15,6 +15,26 @@ export interface ConsistencySetView {
   /** The cut has all that the source had committed before this time. Null without a cut. */
   readonly cutTimeMs: number | null
   readonly cutAgeMs: number | null
+  /** Absent while the traffic is unknown, or the cut does not advance. */
+  readonly outage?: SurvivedOutage | undefined
+}
+
+/** The longest outage of the source or the link after which a set still keeps its cut. */
+export interface SurvivedOutage {
+  /** At the recent traffic. Null if no disk limit bounds it, or no record has arrived. */
+  readonly maxMs: number | null
+  /** `mirror.consistency.hold.max.ms`, within which the mirrors must then catch up. */
+  readonly holdMaxMs: number
+}
+
+/** Where the records beyond the cut of one topic are. */
+export interface CutExports {
+  /** The link coordinator's directory, and the files of former leaders. A standalone node has no id here. */
+  readonly paths: readonly { readonly nodeId: number | undefined; readonly path: string }[]
+  /** The nodes whose exports are unknown. */
+  readonly unknownNodes: readonly number[]
+  /** True if the exports have only inputs of the set, which `lockstep tail produce` writes back exactly once. */
+  readonly canWriteBack: boolean
 }
 
 /** How a failover has ended one topic of a consistency set, or how it would. */
@@ -31,4 +51,6 @@ export interface FailoverConsistency {
   readonly exportedRecords: number | null
   /** On the link coordinator. Null if nothing was exported. */
   readonly exportDirectory: string | null
+  /** Absent in a dry run, and for a failover of release 0.5.0. */
+  readonly exports?: CutExports | undefined
 }

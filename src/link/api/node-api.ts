@@ -1,5 +1,6 @@
 /** The calls from the link coordinator to the engines of other nodes, which mirror the partitions that they lead. */
 import type { Uuid } from '../../core/uuid.ts'
+import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { RateLimit } from '../ports/index.ts'
 import type { MirrorLagView } from './engine-api.ts'
 import type { ProduceTraffic } from './traffic-api.ts'
@@ -98,6 +99,8 @@ export interface PartitionOutline {
   readonly isHeld: boolean
   /** `HoldBack.shareWhenFull` of all requested topics. */
   readonly shareWhenFull: number
+  /** `HoldBack.fillPerMs`. A node of release 0.5.0 omits it. */
+  readonly fillPerMs?: number | undefined
   /** The log ends below the cut, and the source has compacted or deleted records since, or has another leader. */
   readonly cannotRefillCut: boolean
   /** Both as of the last fetch response. */
@@ -129,6 +132,8 @@ export interface NodeEngine {
   reports(withWriters?: readonly Uuid[]): Promise<readonly PartitionReport[]>
   /** Omits the partitions that the node does not mirror. */
   outlines(linkId: Uuid, requests: readonly OutlineRequest[]): Promise<readonly PartitionOutline[]>
+  /** `FormerLeaders.exportsOf` */
+  formerExports(topicId: Uuid): Promise<readonly FormerExport[] | null>
 }
 
 /** The other nodes of this cluster, according to its metadata. */

@@ -32,7 +32,7 @@ export interface SetEnding {
 /** Of a mirror that a failover has stopped. If one topic of a set has fallen back, all have. */
 export function consistencyOf({ desired }: Parts, record: MirrorRecord): FailoverConsistency | undefined {
   if (!record.cutEnding) return undefined
-  const { set, cutTimeMs, exportedRecords = 0, exportDirectory = null, reason: own } = record.cutEnding
+  const { set, cutTimeMs, exportedRecords = 0, exportDirectory = null, exports, reason: own } = record.cutEnding
   const reason =
     own ??
     desired
@@ -46,6 +46,8 @@ export function consistencyOf({ desired }: Parts, record: MirrorRecord): Failove
     cutTimeMs: cutTimeMs ?? null,
     exportedRecords,
     exportDirectory,
+    // After a fallback, the topic may have kept the records.
+    ...(exports && { exports: { ...exports, canWriteBack: exports.canWriteBack && reason === undefined } }),
   }
 }
 

@@ -19,12 +19,13 @@ import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../tasks/groups/plan-group.ts'
 import { assertMayFallBack, type DecisionParts, decideCut, type LogAtCut, openAtCut } from './cut-decision.ts'
+import { findExports } from './cut-exports.ts'
 import { OFFSETS_REMEDY } from './cut-report.ts'
 import type { LinkSets } from './link-sets.ts'
 import { damageOf } from './set-members.ts'
 
 export type EndingParts = Omit<DecisionParts, 'runtime'> &
-  Pick<EngineParts, 'changes' | 'admin' | 'tailExports'> & {
+  Pick<EngineParts, 'changes' | 'admin' | 'nodes' | 'tailExports'> & {
     runtime(
       linkId: MirrorRecord['linkId'],
     ): { readonly sets: LinkSets; readonly configs: LinkConfigs; readonly groupStates: GroupSyncStates } | undefined
@@ -65,7 +66,8 @@ export async function dropBeyondCut(parts: EndingParts, id: MirrorId): Promise<v
       timeMs: cut.timeMs ?? 0,
     })
     const exportDirectory = exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : undefined
-    await noteEnding(parts, id, cut, { exportedRecords, exportDirectory })
+    const exports = await findExports(parts, record, { cut, logs, exportDirectory })
+    await noteEnding(parts, id, cut, { exportedRecords, exportDirectory, exports })
   }
   await mapAll(beyond, ({ partition, end }) => parts.admin().handOver.dropHidden(record.topicId, partition, end))
 }
@@ -167,12 +169,14 @@ async function fallBack(parts: EndingParts, id: MirrorId, reason: string): Promi
 }
 
 async function noteEnding(
-  { changes }: EndingParts,
+  parts: EndingParts,
   id: MirrorId,
   { set, timeMs: cutTimeMs }: CutRecord,
   found: Partial<CutEnding>,
 ): Promise<void> {
-  await changes.update(id, record => ({
+  const current = parts.changes.current(id)
+  const exports = found.exports ?? current.cutEnding?.exports ?? (await findExports(parts, current))
+  await parts.changes.update(id, record => ({
     ...record,
     cutEnding: {
       set,
@@ -182,6 +186,7 @@ async function noteEnding(
       exportDirectory: undefined,
       ...record.cutEnding,
       ...found,
+      exports,
     },
   }))
 }

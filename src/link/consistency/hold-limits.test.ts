@@ -1,5 +1,5 @@
 /** When a consistency set gives up its cut, and when it must keep it. */
-import assert from 'node:assert/strict'
+import assert, { deepEqual, equal } from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { HeldTopics } from '../../broker/replica/held-topics.ts'
 import { HOLD_KEY, SETS_KEY } from '../config/consistency-configs.ts'
@@ -192,4 +192,23 @@ describe('the hold of a consistency set', () => {
     assert.match(fixture.set.reason ?? '', /took half of lockstep\.log\.local\.max\.bytes.*orders is paused/)
     assert.equal(fixture.ends('visibleEnd')[1], fixture.writer.log(INVOICES).highWatermark)
   })
+})
+
+it('reports the outage that a set survives as unknown until its traffic is measured, and while its cut stalls', async t => {
+  const fixture = await SetFixture.start()
+  deepEqual(fixture.set.outage, { maxMs: null, holdMaxMs: 900_000 })
+  const measured = t.mock.method(HeldTopics.prototype, 'fillPerMs')
+  for (const [fill, maxMs] of [
+    [undefined, undefined],
+    [1 / 65_536, 65_536],
+  ]) {
+    measured.mock.mockImplementation(() => fill)
+    await fixture.pass(2)
+    equal(fixture.set.outage?.maxMs, maxMs)
+  }
+  fixture.source.stalled.add('invoices')
+  fixture.work(1)
+  await fixture.pass(35)
+  equal(fixture.set.outage, undefined)
+  await fixture.engine.stop()
 })

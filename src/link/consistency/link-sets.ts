@@ -3,10 +3,10 @@ import { mapAll } from '../../core/async/bounded-work.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type Condition, condition } from '../../core/vocabulary/health-reasons.ts'
-import type { ConsistencySetView } from '../api/consistency-api.ts'
+import type { ConsistencySetView, SurvivedOutage } from '../api/consistency-api.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import type { TaskError } from '../api/statuses.ts'
-import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
+import { type ConsistencySet, HOLD_KEY, selectsTopic, setsOf } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { takesRecoveryPoints } from '../config/recovery-configs.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
@@ -130,8 +130,19 @@ export class LinkSets {
   views(): ConsistencySetView[] {
     return this.#sets.map(set => {
       const topics = this.#membersOf(set).mirrors.map(({ mirrorTopic }) => mirrorTopic)
-      return { name: set.name, topics, groups: this.#groupsOf(set), ...this.#statusOf(set) }
+      const status = this.#statusOf(set)
+      // The traffic of a set that has stalled says nothing of its source.
+      const outage = status.reason === null ? this.#outageOf(set) : undefined
+      return { name: set.name, topics, groups: this.#groupsOf(set), ...status, ...(outage && { outage }) }
     })
+  }
+
+  /** After an outage, the cut advances only once the mirrors have the whole backlog, which stays hidden until then. */
+  #outageOf({ name }: ConsistencySet): SurvivedOutage | undefined {
+    const { fillPerMs } = this.tracker(name)
+    if (fillPerMs === undefined) return undefined
+    const maxMs = fillPerMs > 0 ? Math.min(Math.floor(1 / fillPerMs), Number.MAX_SAFE_INTEGER) : null
+    return { maxMs, holdMaxMs: this.#link.configs.must(HOLD_KEY) }
   }
 
   /** Only the link coordinator knows them. */

@@ -50,14 +50,15 @@ export class Outlines {
   async collect(requests: readonly OutlineRequest[]): Promise<PartitionOutline[]> {
     const { destination } = this.#parts
     const share = destination.holdBack?.shareWhenFull(new Set(requests.map(({ topicId }) => topicId))) ?? 0
+    const room = { shareWhenFull: share, fillPerMs: destination.holdBack?.fillPerMs() }
     const led = requests.filter(({ topicId, partition }) => destination.leads(topicId, partition))
-    const outlines = await Promise.all(led.map(request => this.#collect(request, share).catch(() => undefined)))
+    const outlines = await Promise.all(led.map(request => this.#collect(request, room).catch(() => undefined)))
     return outlines.filter(outline => outline !== undefined)
   }
 
   async #collect(
     { topicId, partition, from }: OutlineRequest,
-    shareWhenFull: number,
+    room: Pick<PartitionOutline, 'shareWhenFull' | 'fillPerMs'>,
   ): Promise<PartitionOutline | undefined> {
     const { destination, clock } = this.#parts
     const metrics = this.#metricsOf(topicId, partition)
@@ -84,7 +85,7 @@ export class Outlines {
       logEndOffset,
       visibleEnd: visibleEnd ?? logEndOffset,
       isHeld: visibleEnd !== undefined && destination.holdBack?.isDurable(topicId) === true,
-      shareWhenFull,
+      ...room,
       cannotRefillCut: metrics.cannotRefillCut,
       sourceLeaderEpoch: metrics.sourceLeaderEpoch ?? null,
       sourceLogStart: metrics.sourceLogStart,

@@ -59,6 +59,8 @@ export class SetTracker {
   confirmedMs = 0
   /** When this tracker began to hold the mirrors back, or 0. */
   heldSinceMs = 0
+  /** The highest `PartitionOutline.fillPerMs`. Undefined unless every leader has reported one. */
+  fillPerMs: number | undefined
   /** True if a recheck may find a cut. The caller clears it. */
   isPending = false
   readonly outside: OutsideOutput
@@ -229,6 +231,8 @@ export class SetTracker {
       })
       .find(Boolean)
     const unknown = silent && `no node that responds leads ${silent.record.mirrorTopic}-${silent.partition}`
+    const fills = outlines.map(outline => outline?.fillPerMs)
+    this.fillPerMs = fills.every(fill => fill !== undefined) ? fills.reduce((a, b) => Math.max(a, b), 0) : undefined
     this.check = { atMs, damage, ...(unknown !== undefined && { unknown }) }
   }
 

@@ -2,6 +2,7 @@
 
 import { HeldTopics } from '../../broker/replica/held-topics.ts'
 import type { Hold } from '../../broker/replica/leading/hold-back.ts'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { ExportedTail, TailExports } from '../ports/index.ts'
@@ -39,6 +40,8 @@ export class FakeHolds {
       file: { topicIds: this.#storedTopicIds, save },
       partitions: led,
       bytesMax: this.bytesMax,
+      // Without time, the traffic of a node with a disk limit stays unknown.
+      clock: new ManualClock(),
       logger: silentLogger,
     })
     for (const { topicId, index, log } of led()) log.lead(held.of(topicId, index))
@@ -75,6 +78,7 @@ export class FakeHolds {
         index,
         log,
         hiddenBytes: log.hold.bytes,
+        appendedBytes: 0,
         holdBack: (hold: Hold | undefined) => log.hold.change(hold, log.logEndOffset),
       })),
     )

@@ -170,6 +170,7 @@ export class TwoNodes {
         unfreezeFetching: (...of) => call('release', service => service.unfreezeFetching(...of)),
         drainForwarding: (...of) => call('drain', service => service.drainForwarding(...of)),
         outlines: (...of) => call('outlines', service => service.outlines(...of)),
+        formerExports: topicId => call('exports', service => service.formerExports(topicId)),
         reports: withWriters => call('reports', service => service.reports(withWriters)),
       }
     }

@@ -6,6 +6,7 @@
 import { within } from '../../core/async/time-limit.ts'
 import { messageOf } from '../../core/errors.ts'
 import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { MirrorRef, OutlineRequest, PartitionOutline, PartitionReport } from '../api/node-api.ts'
 import { NodeReports, type NodeReportsOptions } from './node-reports.ts'
 
@@ -21,6 +22,7 @@ const LEASE_MS = 60_000
  */
 const DECIDED_MS = 20_000
 const OUTLINES_MS = 3000
+const EXPORTS_MS = 2000
 
 export class OtherNodes {
   readonly reports: NodeReports
@@ -87,6 +89,13 @@ export class OtherNodes {
       return within(call, clock, OUTLINES_MS).catch(() => [])
     })
     return (await Promise.all(responses)).flat()
+  }
+
+  /** Resolves to null if the exports are unknown, because a failover must not wait for a node. */
+  async formerExports(node: number, topicId: Uuid): Promise<readonly FormerExport[] | null> {
+    const { nodes, clock } = this.#options
+    if (!nodes?.all().includes(node)) return null
+    return await within(nodes.engine(node).formerExports(topicId), clock, EXPORTS_MS).catch(() => null)
   }
 
   /** The nodes that run a release without consistency sets. Those releases refuse an unknown call with this text. */

@@ -7,6 +7,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
 import type { Condition, HealthCode } from '../../core/vocabulary/health-reasons.ts'
+import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
 import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { AccessFacts } from './access-ports.ts'
@@ -87,6 +88,20 @@ export interface HoldBack {
   isDurable(topicId: Uuid): boolean
   /** These topics' share of the hidden records. It is 0 while those leave other mirrors enough of the disk limit. */
   shareWhenFull(topicIds: ReadonlySet<Uuid>): number
+  /**
+   * The share of the room for hidden records that the traffic of all held topics takes in a millisecond. It is 0 without
+   * a disk limit, and undefined until the node has measured that traffic.
+   */
+  fillPerMs(): number | undefined
+}
+
+/** The hidden records that nodes have exported because they lost a leadership. */
+export interface FormerLeaders {
+  readonly nodeId: number
+  /** All registered nodes, also those that are down. */
+  nodeIds(): readonly number[]
+  /** Those of this node that the mirror may still lack. Null if the node may have yet to export some. */
+  exportsOf(topicId: Uuid): readonly FormerExport[] | null
 }
 
 /** The message of a condition of the whole cluster, if it holds now. */
@@ -122,6 +137,8 @@ export interface Destination {
   readonly replication?: Replication | undefined
   /** Absent if an appended record is visible at once. */
   readonly holdBack?: HoldBack | undefined
+  /** Absent if no leader that holds records back can be replaced. */
+  readonly formerLeaders?: FormerLeaders | undefined
   /** True if the cluster is one broker, and can never be more. */
   readonly isStandalone: boolean
   /** Present if the destination cannot leave an offset gap. */

@@ -4,6 +4,7 @@
  */
 import type { Timer } from '../../core/async/clock.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type {
   FetchFreeze,
   MirrorRef,
@@ -107,6 +108,10 @@ export class NodeService implements NodeEngine {
     const { desired } = this.#options.context
     const asked = new Set(withWriters)
     return [...desired.mirrors()].flatMap(record => this.#reportsOf(record, asked.has(record.topicId)))
+  }
+
+  async formerExports(topicId: Uuid): Promise<readonly FormerExport[] | null> {
+    return this.#options.context.destination.formerLeaders?.exportsOf(topicId) ?? null
   }
 
   async outlines(linkId: Uuid, requests: readonly OutlineRequest[]): Promise<readonly PartitionOutline[]> {

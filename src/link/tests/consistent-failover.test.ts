@@ -60,7 +60,9 @@ test('a failover exports and drops the hidden records, ends the transactions, an
   const { cutTimeMs } = fixture.set
   const rows = await fixture.failOver()
   assertAtCut(fixture)
-  const exported = { exportedRecords: 6, exportDirectory: `exports/${cutTimeMs}` }
+  const path = `exports/${cutTimeMs}`
+  const exports = { paths: [{ nodeId: undefined, path }], unknownNodes: [], canWriteBack: true }
+  const exported = { exportedRecords: 6, exportDirectory: path, exports }
   const consistency = { set: 'shop', isConsistent: true, reason: null, cutTimeMs, ...exported }
   deepEqual(rowOf(rows, 'orders')?.consistency, consistency)
   ok(codesOf(rowOf(rows, 'orders')).includes('RECORDS_EXPORTED'))

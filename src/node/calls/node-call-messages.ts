@@ -1,6 +1,7 @@
 /** The calls between Lockstep nodes of a cluster as they travel, by name: what is asked, and what is answered. */
 import type { FinishRequest, FinishResult } from '../../adapters/destination/client/stop/finish-calls.ts'
 import type { LogRequest, LogResult } from '../../adapters/destination/joined/node-log-calls.ts'
+import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type {
   FetchFreeze,
   MirrorRef,
@@ -41,6 +42,11 @@ export interface CallBodies {
   readonly outlines: {
     readonly asked: { readonly linkId: MirrorRef['linkId']; readonly requests: readonly OutlineRequest[] }
     readonly answer: readonly PartitionOutline[]
+  }
+  /** Nodes before 0.6.0 do not know it. */
+  readonly 'former-exports': {
+    readonly asked: Pick<MirrorRef, 'topicId'>
+    readonly answer: readonly FormerExport[] | null
   }
   readonly logs: {
     readonly asked: { readonly requests: readonly LogRequest[] }

@@ -44,6 +44,7 @@ export class NodeCallService implements NodeCallHandler {
       batch: ({ calls }) => Promise.all(calls.map(({ name, asked }) => this.#run(name, asked))),
       reports: ({ withWriters }) => engine.reports(withWriters),
       outlines: ({ linkId, requests }) => engine.outlines(linkId, requests),
+      'former-exports': ({ topicId }) => engine.formerExports(topicId),
       logs: ({ requests }) => logs?.serve(requests) ?? otherMode(),
       finish: ({ requests }) => finishCalls?.serve(requests) ?? otherMode(),
     }

@@ -62,6 +62,7 @@ async function fixture(
     unfreezeFetching: noted('release', undefined),
     drainForwarding: noted('drain', undefined),
     outlines: noted('outlines', []),
+    formerExports: noted('formerExports', []),
     reports: () => Promise.reject(new Error('the disk is gone')),
   }
   const logs = { serve: noted('logs', [{ kind: 'conflict', message: 'moved' } as const]) }

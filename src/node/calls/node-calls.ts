@@ -84,6 +84,7 @@ export class NodeCalls implements ClusterNodes {
       reports: (withWriters): Promise<readonly PartitionReport[]> =>
         this.#call(nodeId, 'reports', withWriters ? { withWriters } : {}),
       outlines: (linkId, requests) => this.#call(nodeId, 'outlines', { linkId, requests }),
+      formerExports: topicId => this.#call(nodeId, 'former-exports', { topicId }),
     }
   }
 

@@ -5,7 +5,7 @@ import { describeCluster } from '../ports.ts'
 import { segment } from '../resource-urls.ts'
 import { LinkParams } from '../schemas/envelope.ts'
 import { FailoverReportData } from '../schemas/mirrors.ts'
-import { setOutcomes } from '../text/consistency-text.ts'
+import { outcomeText, setOutcomes } from '../text/consistency-text.ts'
 import { failoverSummary } from '../text/failover-text.ts'
 import { alterData } from './mirror-responses.ts'
 
@@ -25,7 +25,11 @@ export function failoverReportRoutes(app: RestApp, context: RestContext): void {
         kind: 'KafkaFailoverReportData' as const,
         metadata: { self: `${link}/failover-report`, resource_name: null },
         time_ms: timeMs,
-        summary: { lost, repeated, findings: [...setOutcomes(data, timeMs ?? 0), ...risks].map(({ full }) => full) },
+        summary: {
+          lost,
+          repeated,
+          findings: [...setOutcomes(data, timeMs ?? 0).map(outcomeText), ...risks.map(({ full }) => full)],
+        },
         data,
         ...(unfinished && { unfinished_topics: [...unfinished] }),
       } satisfies FailoverReportData

@@ -15,6 +15,15 @@ export const ConsistencySetData = Type.Object({
   /** The cut has all that the source had committed before this time. Null without a cut. */
   cut_time_ms: nullable(Type.Integer()),
   cut_age_ms: nullable(Type.Integer()),
+  /** The longest outage after which the set keeps its cut. Absent while the traffic is unknown, or the cut does not advance. */
+  outage: Type.Optional(
+    Type.Object({
+      /** At the recent traffic. Null if no disk limit bounds it, or no record has arrived. */
+      max_ms: nullable(Type.Integer()),
+      /** `mirror.consistency.hold.max.ms`, within which the mirrors must then catch up. */
+      hold_max_ms: Type.Integer(),
+    }),
+  ),
 })
 export type ConsistencySetData = Static<typeof ConsistencySetData>
 
@@ -31,5 +40,16 @@ export const FailoverConsistencyData = Type.Object({
   exported_records: nullable(Type.Integer()),
   /** On the link coordinator. Null if nothing was exported. */
   export_directory: nullable(Type.String()),
+  /** All exports of the topic's records beyond the cut. Absent in a dry run, and for a failover of release 0.5.0. */
+  exports: Type.Optional(
+    Type.Object({
+      /** `export_directory`, and the files of former leaders. The node id is null in standalone mode. */
+      paths: Type.Array(Type.Object({ node_id: nullable(Type.Integer()), path: Type.String() })),
+      /** The nodes whose exports are unknown. */
+      unknown_nodes: Type.Array(Type.Integer()),
+      /** True if the exports have only inputs of the set, which `lockstep tail produce` writes back exactly once. */
+      can_write_back: Type.Boolean(),
+    }),
+  ),
 })
 export type FailoverConsistencyData = Static<typeof FailoverConsistencyData>

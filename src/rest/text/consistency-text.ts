@@ -2,8 +2,9 @@
 import { counted } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
+import { shellWord } from '../../core/shell-words.ts'
 import { warningRowOf } from '../../core/vocabulary/warning-codes.ts'
-import type { ConsistencySetData } from '../schemas/consistency.ts'
+import type { ConsistencySetData, FailoverConsistencyData } from '../schemas/consistency.ts'
 import type { AlterRow } from '../schemas/mirrors.ts'
 
 export interface SetOutcome {
@@ -13,6 +14,14 @@ export interface SetOutcome {
   /** The first words of `full`. */
   readonly brief: string
   readonly full: string
+  /** Undefined unless the set is consistent, and has exported inputs. */
+  readonly writeBack: WriteBack | undefined
+}
+
+export interface WriteBack {
+  /** It introduces the command. */
+  readonly text: string
+  readonly command: string
 }
 
 const EXPORTS_SHOWN = 3
@@ -45,6 +54,8 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShow
     const failure = isUnfinished ? 'is not ready' : `${isDry ? 'would' : 'did'} not fail over exactly once`
     const verdict = fallback ? failure : `${isDry ? 'would end' : 'ended'} at its consistent cut`
     const subject = `The set "${set}" ${verdict}`
+    const writeBack = fallback ? undefined : writeBackOf(set, topics)
+    const unknown = [...new Set(topics.flatMap(topic => topic.exports?.unknown_nodes ?? []))]
     const sentences = [
       fallback
         ? `${subject}: ${fallback.reason}.`
@@ -53,21 +64,67 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShow
         (isDry
           ? 'The failover would export and drop the records beyond the cut.'
           : 'Start its application with empty local state.'),
+      unknown.length > 0 &&
+        `The exports of ${nodesText(unknown)} are unknown, so check lockstep.export.directory and the stray partitions there.`,
       records > 0 &&
         `The link coordinator has exported ${counted(records, 'record')} beyond the cut to ${exportsText(directories, exportsShown)}`,
-      records > 0 &&
-        `(write back only input topics${fallback && !isUnfinished ? ', and check first whether they have kept the records' : ''}).`,
+      records > 0 && `(${adviceOn(topics, writeBack)}).`,
+      ...formerLeadersText(topics, exportsShown),
     ]
     return {
       set,
       isConsistent: !fallback,
       isUnfinished,
+      writeBack,
       brief: `${subject}.`,
       full: sentences.filter(Boolean).join(' '),
     }
   })
   return outcomes.sort((a, b) => Number(a.isConsistent) - Number(b.isConsistent))
 }
+
+/** For output without a place of its own for a command. */
+export const outcomeText = ({ full, writeBack }: SetOutcome): string =>
+  writeBack ? `${full} ${writeBack.text} ${writeBack.command}` : full
+
+function adviceOn(topics: readonly FailoverConsistencyData[], writeBack: WriteBack | undefined): string {
+  if (topics.some(topic => !topic.is_consistent && !topic.is_unfinished))
+    return 'write back only input topics, and check first whether they have kept the records'
+  if (!topics.every(topic => topic.is_consistent && topic.exports)) return 'write back only input topics'
+  return writeBack
+    ? 'write back only with the command below'
+    : 'writing them back could repeat output or split a transaction'
+}
+
+function formerLeadersText(topics: readonly FailoverConsistencyData[], shown: number): string[] {
+  const files = topics.flatMap(
+    topic => topic.exports?.paths.filter(({ path }) => path !== topic.export_directory) ?? [],
+  )
+  return [...Map.groupBy(files, file => file.node_id)].map(
+    ([node, same]) =>
+      `As a former leader, node ${node} has exported ${listed(
+        same.map(({ path }) => path),
+        shown,
+      )}.`,
+  )
+}
+
+/** The command writes a record once even if several exports have it. */
+function writeBackOf(set: string, topics: readonly FailoverConsistencyData[]): WriteBack | undefined {
+  const inputs = topics.flatMap(({ exports }) => (exports?.can_write_back ? exports.paths : []))
+  if (inputs.length === 0) return undefined
+  const nodes = [...new Set(inputs.flatMap(({ node_id: id }) => id ?? []))]
+  const how =
+    nodes.length > 1
+      ? `copy them from ${nodesText(nodes)} to the same paths on one machine, and run`
+      : `run on ${nodes.length > 0 ? nodesText(nodes) : 'the node'}`
+  return {
+    text: `To write the exported inputs of "${set}" to this cluster, ${how}:`,
+    command: `lockstep tail produce ${inputs.map(({ path }) => shellWord(path)).join(' ')} --bootstrap-server HOST:PORT`,
+  }
+}
+
+const nodesText = (ids: readonly number[]): string => `${ids.length > 1 ? 'nodes' : 'node'} ${ids.join(', ')}`
 
 /** Never a pattern, which would also match the exports of other sets. */
 function exportsText(paths: readonly string[], shown: number): string {

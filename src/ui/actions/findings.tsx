@@ -28,9 +28,15 @@ export function Findings({ rows: all, timeMs }: FindingsProps) {
   ))
   return (
     <>
-      {sets.map(({ set, isConsistent, full }) => (
+      {sets.map(({ set, isConsistent, full, writeBack }) => (
         <Notice key={set} tone={isConsistent ? 'good' : 'bad'}>
           {full}
+          {writeBack ? (
+            <>
+              {' '}
+              {writeBack.text} <code>{writeBack.command}</code>
+            </>
+          ) : null}
         </Notice>
       ))}
       {notices.slice(0, WARNINGS_SHOWN)}

@@ -4,13 +4,16 @@
  * matters: the last ones lose nodes for good, and kill the source.
  */
 import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { readFile, truncate } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
+import { promisify } from 'node:util'
 import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
+import { setOutcomes } from '../../../src/rest/text/consistency-text.ts'
 import { runTool } from '../../support/child-process.ts'
 import {
   type BankOptions,
@@ -223,6 +226,40 @@ test('joined: a former leader exports its hidden records, and keeps them until t
     records.map(({ value }) => String(value)),
     ['6', '7', '8'],
   )
+})
+
+test('joined: a purge overtakes an empty log of a new leader, and the printed command writes each input back once', {
+  skip,
+}, async () => {
+  const bank = await open('back', 'joined', { ...withoutRecoveryPoints, topics: { purged: {} } })
+  const { inputs, site } = bank
+  const purged = `${bank.name}-purged`
+  const awaitEnd = (topic: string, end: number): Promise<void> =>
+    eventually(async () => strictEqual((await bank.link.describe(topic)).mirror_lags[0]?.log_end_offset, end), POLL)
+  await source.produce(purged, { generate: { count: 5 } })
+  await bank.catchUp()
+  await source.deleteRecords(purged, { 0: 5 })
+  await eventually(async () => strictEqual(await logStartOf(site.side, purged), 5), POLL)
+  await bank.hide(3)
+  await bank.link.must('pause', [purged])
+  await source.produce(inputs, { records: [{ value: 'a' }, { value: 'b' }] })
+  await awaitEnd(inputs, 22)
+  for (const node of nodes.values()) {
+    await node.stop()
+    await node.start()
+    for (const topic of bank.topics) await inSync(topic)
+  }
+  await source.produce(inputs, { records: [{ value: 'c' }] })
+  await source.produce(purged, { generate: { count: 5 } })
+  await source.deleteRecords(purged, { 0: 10 })
+  await bank.link.must('resume', [purged])
+  await Promise.all([awaitEnd(purged, 10), awaitEnd(inputs, 23)])
+  const [outcome] = setOutcomes((await bank.failOverAt(2)) as never, 0)
+  const args = outcome?.writeBack?.command.replace('HOST:PORT', cluster.bootstrap).split(' ').slice(1) ?? []
+  const paths = args.slice(2, -2)
+  ok(paths.length >= 2 && paths.every(path => path.includes(inputs)), JSON.stringify(outcome))
+  await promisify(execFile)(process.execPath, ['src/bin/lockstep.ts', ...args])
+  deepStrictEqual((await valuesIn(site.side, inputs, 'read_committed'))?.slice(19), ['19', 'a', 'b', 'c'])
 })
 
 test('joined: a cut that stalls is reported as that, and not as a fault of replication', { skip }, async () => {

@@ -60,15 +60,18 @@ const allOfThem: Shape = {
 
 const ofSets = {
   consistency_sets: many(
-    fields({
-      name: filled,
-      topics: many(filled),
-      groups: many(filled),
-      state: oneOf('CONSISTENT', 'NO_CUT', 'UNKNOWN', 'INACTIVE'),
-      reason: orNull(filled),
-      cut_time_ms: orNull(whole),
-      cut_age_ms: orNull(whole),
-    }),
+    fields(
+      {
+        name: filled,
+        topics: many(filled),
+        groups: many(filled),
+        state: oneOf('CONSISTENT', 'NO_CUT', 'UNKNOWN', 'INACTIVE'),
+        reason: orNull(filled),
+        cut_time_ms: orNull(whole),
+        cut_age_ms: orNull(whole),
+      },
+      { outage: fields({ max_ms: orNull(whole), hold_max_ms: whole }) },
+    ),
   ),
 }
 

@@ -56,7 +56,14 @@ export const consistency = fields(
     exported_records: orNull(whole),
     export_directory: orNull(filled),
   },
-  { is_unfinished: flag },
+  {
+    is_unfinished: flag,
+    exports: fields({
+      paths: many(fields({ node_id: orNull(whole), path: filled })),
+      unknown_nodes: many(whole),
+      can_write_back: flag,
+    }),
+  },
 )
 
 /** The answer of a verb; `kind` names what was done. */

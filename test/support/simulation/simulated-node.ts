@@ -143,6 +143,7 @@ export class SimulatedNode implements LogReader {
       unfreezeFetching: (...given) => call(service => service.unfreezeFetching(...given)),
       drainForwarding: (...given) => call(service => service.drainForwarding(...given)),
       outlines: (...given) => call(service => service.outlines(...given)),
+      formerExports: topicId => call(service => service.formerExports(topicId)),
       reports: () => call(service => service.reports()),
     }
     const otherId = 1 - this.id

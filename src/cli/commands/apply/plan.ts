@@ -18,7 +18,7 @@ import type { TopicConfigDataList } from '../../../rest/schemas/configs.ts'
 import type { CheckedDefinitionData, LinkDefinitionData } from '../../../rest/schemas/link-definition.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
-import { setOutcomes, withoutSetWarnings } from '../../../rest/text/consistency-text.ts'
+import { outcomeText, setOutcomes, withoutSetWarnings } from '../../../rest/text/consistency-text.ts'
 import { isRefused } from '../mirror/alter-rows.ts'
 import { type Declaration, type DeclaredLink, type DeclaredMirror, duplicates } from './links-file.ts'
 
@@ -357,7 +357,7 @@ export function noteRows(plan: LinkPlan, action: StateAction, rows: readonly Alt
   plan.warnings.push(...rows.flatMap(row => withoutSetWarnings(row).warnings))
   for (const { mirror_topic_name: topic, retention_bytes_at_risk: bytes } of rows)
     if (bytes) plan.warnings.push(`Once "${topic}" has stopped, its retention deletes ${byteText(bytes)} of old data.`)
-  if (action === 'failover') plan.setOutcomes = setOutcomes(rows, Date.now()).map(({ full }) => full)
+  if (action === 'failover') plan.setOutcomes = setOutcomes(rows, Date.now()).map(outcomeText)
 }
 
 /** True if the update resumes a paused link, or replaces a broken connection with one that the node has checked. */

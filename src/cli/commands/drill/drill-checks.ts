@@ -31,6 +31,8 @@ const OF_GROUP_STATES: Readonly<Record<string, FindingStatus>> = {
   INCOMPLETE: 'WARNING',
 } satisfies Partial<Record<GroupSyncState, FindingStatus>>
 
+const DAY_MS = 86_400_000
+
 const NO_CUT = 'NO_CONSISTENT_CUT' satisfies HealthCode
 
 const isOptional = (subject: string): boolean => optionalSubjects.some(each => each === subject)
@@ -131,7 +133,27 @@ export function judgeSets(sets: readonly ConsistencySetData[], rows: readonly Al
     if (fallback) return found('FAILED', `The set "${name}" would fall back: ${fallback.reason}`, { code: NO_CUT })
     return reason === null ? [] : found('WARNING', `The set "${name}" has stalled: ${reason}`, { code: 'CUT_STALLED' })
   })
-  return { summary: listed(sets.map(set => `${set.name} (${cutText(set)})`)), findings }
+  const summaries = sets.map(
+    set => `${set.name} (${cutText(set)}${set.state === 'CONSISTENT' ? `, ${outageText(set)}` : ''})`,
+  )
+  return { summary: summaries.join(', '), findings: [...findings, ...sets.flatMap(outageFindings)] }
+}
+
+function outageText({ outage }: ConsistencySetData): string {
+  if (!outage) return 'survivable outage unknown'
+  const { max_ms: ms } = outage
+  const length = ms === null ? 'any outage' : `an outage of ${ms > DAY_MS ? 'over a day' : durationText(ms)}`
+  return `survives ${length} if its mirrors then catch up in ${durationText(outage.hold_max_ms)}`
+}
+
+/** A plan sizes the disk for the whole hold time. Traffic varies, so only half of that is a reason to warn. */
+function outageFindings({ name, outage }: ConsistencySetData): DrillFinding[] {
+  if (!outage || outage.max_ms === null || outage.max_ms >= outage.hold_max_ms / 2) return []
+  const factor = Math.ceil(outage.hold_max_ms / Math.max(1, outage.max_ms))
+  const message =
+    `At the recent traffic, the set "${name}" can lose its cut after an outage of ${durationText(outage.max_ms)}. ` +
+    `To survive ${durationText(outage.hold_max_ms)}, make lockstep.log.local.max.bytes and the nodes' volumes ${factor} times as large.`
+  return [found('WARNING', message)]
 }
 
 export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[], mode?: string | null): Outcome {

@@ -158,10 +158,29 @@ test('a set passes only if it has a cut, and its dry run ends there', async () =
     const report = await drillWith({ link: { consistency_sets: [set] }, row })
     return [unpassed(report), report.checks.find(({ name }) => name === 'consistency')?.summary]
   }
-  deepEqual(await check('CONSISTENT', true), ['', 'bank (cut 2 s old)'])
-  deepEqual(await check('CONSISTENT', false), ['consistency FAILED', 'bank (cut 2 s old)'])
+  deepEqual(await check('CONSISTENT', true), ['', 'bank (cut 2 s old, survivable outage unknown)'])
+  deepEqual(await check('CONSISTENT', false), ['consistency FAILED', 'bank (cut 2 s old, survivable outage unknown)'])
   deepEqual(await check('UNKNOWN', true), ['consistency FAILED', 'bank (cut 2 s old)'])
   deepEqual(await check('NO_CUT', false), ['consistency FAILED', 'bank (no cut)'])
+})
+
+test('the drill states the outage that a set survives, and warns only if the disk is much too small', async () => {
+  for (const [ms, status, text] of [
+    [null, '', /survives any outage if its mirrors then catch up in 15 min/],
+    [600_000, '', /survives an outage of 10 min/],
+    [60_000, 'consistency WARNING', /lose its cut after an outage of 1 min.* 15 times as large/],
+  ] as const) {
+    const set = {
+      name: 'bank',
+      state: 'CONSISTENT',
+      reason: null,
+      cut_age_ms: 500,
+      outage: { max_ms: ms, hold_max_ms: 900_000 },
+    }
+    const report = await drillWith({ link: { consistency_sets: [set] } })
+    equal(unpassed(report), status)
+    match(drillMarkdown(report), text)
+  }
 })
 
 test('a set whose cut has stalled is a warning with the reason', async () => {

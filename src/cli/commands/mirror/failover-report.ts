@@ -7,6 +7,7 @@ import { estimateText, hadStopped } from '../../../rest/text/failover-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printText, printWarnings } from '../../output.ts'
+import { singleLine } from '../../text-width.ts'
 import { counted, dateText } from '../../words.ts'
 import { isRefused, lossOf, printAlterRows } from './alter-rows.ts'
 import { printFailoverSummary, showsSummary } from './failover-summary.ts'
@@ -57,9 +58,10 @@ export function printFailover(
 function printDetails(context: CommandContext, rows: readonly AlterRow[], atMs: number, isDry: boolean): void {
   if (context.format !== 'human') return printAlterRows(context, rows, isDry)
   printAlterRows(context, rows.map(withoutSetWarnings), isDry)
-  for (const { full } of setOutcomes(rows, atMs, Infinity)) {
+  for (const { full, writeBack } of setOutcomes(rows, atMs, Infinity)) {
     context.terminal.out('\n')
-    printText(context.terminal, full)
+    printText(context.terminal, writeBack ? `${full} ${writeBack.text}` : full)
+    if (writeBack) context.terminal.out(`${singleLine(writeBack.command)}\n`)
   }
   const estimate = estimateText(rows)
   printWarnings(context, [...lossOf(rows, isDry), ...(estimate ? [`Also repeated: ${estimate}`] : [])])

@@ -11,6 +11,7 @@ import { counted } from '../../words.ts'
 /** The command can print two more lines: the announcement of a dry run, and an error. */
 const LINES_MAX = 23
 const SET_LINES_MAX = 8
+const INPUT_LINES_MAX = 6
 /** What a shortened first finding leaves for the others. */
 const OTHER_LINES_MIN = 2
 const INDENT = ' '.repeat(10)
@@ -41,9 +42,19 @@ export function printFailoverSummary({ terminal }: CommandContext, rows: readonl
     ...section('Sets', fitted(frame.sets, SET_LINES_MAX, item)),
     ...(hasEffect ? [...text('Lost', lost), ...text('Repeated', repeated)] : []),
   ]
+  // The screen itself wraps a command.
+  const height = (lines: readonly string[]): number =>
+    lines.reduce((sum, line) => sum + Math.max(1, Math.ceil((INDENT.length + line.length) / terminal.columns())), 0)
+  const commands = frame.sets.flatMap(({ writeBack }) =>
+    writeBack ? [...wrap(writeBack.text, INDENT.length), singleLine(writeBack.command)] : [],
+  )
+  const inputs =
+    height(commands) > INPUT_LINES_MAX
+      ? wrap('The details have the command that writes the exported inputs back.', INDENT.length)
+      : commands
   const after = [...text('Next', frame.next), ...section('Details', [singleLine(frame.details)])]
-  const listed = fitted(risks, LINES_MAX - before.length - after.length, item)
-  terminal.out(`${[...before, ...section('Check', listed), ...after].join('\n')}\n`)
+  const listed = fitted(risks, LINES_MAX - before.length - height(inputs) - after.length, item)
+  terminal.out(`${[...before, ...section('Check', listed), ...section('Inputs', inputs), ...after].join('\n')}\n`)
 }
 
 /** Names as many risks as fit, and then gives the most serious ones their full text. */

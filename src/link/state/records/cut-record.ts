@@ -6,10 +6,11 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { VisibleEnd } from '../../../core/vocabulary/visible-end.ts'
-import { array, int32, int64, list, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { array, bool, int32, int64, list, string, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'
+import type { CutExports } from '../../api/consistency-api.ts'
 import type { TransactionId } from '../../ports/index.ts'
-import { known, long, optional, optionalLong, optionalString } from './stored-fields.ts'
+import { known, long, optional, optionalInt32, optionalLong, optionalString } from './stored-fields.ts'
 
 const phases = ['holding', 'cut', 'ended', 'abandoned'] as const
 
@@ -84,6 +85,8 @@ export interface CutEnding {
   readonly exportedRecords: number | undefined
   /** On the node that was the link coordinator then. */
   readonly exportDirectory: string | undefined
+  /** Undefined for a failover of release 0.5.0. */
+  readonly exports: CutExports | undefined
 }
 
 export const cutEndingFields = struct({
@@ -92,6 +95,14 @@ export const cutEndingFields = struct({
   reason: optionalString(),
   exportedRecords: optionalLong(),
   exportDirectory: optionalString(),
+  exports: optional(
+    struct({
+      paths: array(struct({ nodeId: optionalInt32(), path: string() })),
+      unknownNodes: list(int32),
+      canWriteBack: bool(),
+    }),
+    { tag: 0 },
+  ),
 })
 
 export const cutVersion = 0
