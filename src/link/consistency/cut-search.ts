@@ -73,7 +73,7 @@ export class CutSearch {
   #firstFloor: readonly number[] | undefined
   #wasIncomplete = false
   readonly #outside: OutsideOutput
-  /** Whether the producers from before the search are known. Undefined until a late topic makes them matter. */
+  /** Whether the producers from before the search are known. Undefined while the link has no other topic. */
   #knowsProducers: boolean | undefined
 
   constructor(members: SetMembers, source: SourceCluster, { reader, newestCommits, outside, clock }: SearchParts) {
@@ -182,7 +182,9 @@ export class CutSearch {
 
   async #readProducers(signal: AbortSignal): Promise<boolean | undefined> {
     const { set, mirrors } = this.#members
-    if (!this.#outside.topics.outside(set).some(({ isLate }) => isLate)) return undefined
+    const others = this.#outside.topics.outside(set)
+    // Only a late topic is worth a second attempt.
+    if (!others.some(({ isLate }) => isLate || this.#knowsProducers === undefined)) return this.#knowsProducers
     const ids = await mapAll(mirrors, ({ sourceTopic }) =>
       this.#source.transactionalProducers(sourceTopic, signal),
     ).catch(() => undefined)

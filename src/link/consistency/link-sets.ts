@@ -14,7 +14,7 @@ import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import { cutOfMirror, mirrorsInCut } from '../state/cut-visibility.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
-import { isRunning, isStopping } from '../state/records/mirror-phase.ts'
+import { isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { choosePoint } from '../tasks/groups/choose-point.ts'
@@ -227,10 +227,7 @@ export class LinkSets {
   #lagProblem(members: SetMembers, cut: CutRecord): string | undefined {
     if (!cut.others?.lagging.length) return lagProblem(cut, [])
     if (!this.#lagProblems.has(members)) {
-      const topics = this.#parts.desired
-        .mirrorsOf(members.linkId)
-        .filter(isRunning)
-        .map(({ mirrorTopic }) => mirrorTopic)
+      const topics = this.#parts.desired.mirrorsOf(members.linkId).map(({ mirrorTopic }) => mirrorTopic)
       const point = takesRecoveryPoints(this.#link.configs)
         ? choosePoint(this.#parts, this.#link, { topics })
         : undefined

@@ -16,7 +16,7 @@ import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { replicatedEnd } from '../tasks/groups/plan-group.ts'
-import { MirroredOffsets, type ReportOf } from '../tasks/recovery/mirrored-offsets.ts'
+import { MirroredOffsets, type ReportOf, stableEnd } from '../tasks/recovery/mirrored-offsets.ts'
 import { isDeleted } from '../tasks/recovery/source-ends.ts'
 import { type SelectedTopics, UNLISTED_NAME } from '../tasks/recovery/unmirrored-topics.ts'
 import { listingPauseMs } from './source-reader.ts'
@@ -59,6 +59,8 @@ export class LinkTopic {
   failingSinceMs: number | undefined
   /** The producers in the mirror's logs. Index = partition. */
   readonly producers: (readonly bigint[])[] = []
+  /** The offsets below which the mirror's logs have no open transaction. Index = partition. */
+  readonly stableEnds: number[] = []
 
   constructor(name: string) {
     this.name = name
@@ -71,7 +73,9 @@ export class LinkTopic {
 }
 
 /** How long a cut waits for a topic outside its set. */
-const WAIT_MS = 10_000
+export const LATE_MS = 10_000
+/** Kafka acknowledges a commit before it writes the markers. A transaction that stays open longer was not being committed. */
+const MARKER_MS = 3000
 const READ_MS = 5000
 const PENDING_MAX = 24
 
@@ -88,6 +92,8 @@ export class LinkTopics {
   #checking: Promise<void> | undefined
   #begunMs = Number.NEGATIVE_INFINITY
   #pauseMs = 0
+  /** The partitions in the last reading's listing of the source's topics. */
+  #listed = 0
   #timeoutMs = READ_MS
   /** It advances only with the readings, so that the loss of the source makes no topic late. */
   #clockMs = 0
@@ -98,13 +104,18 @@ export class LinkTopics {
     this.#mirrored = new MirroredOffsets(parts, link.reportOf, (...of) => this.#readLog(...of))
   }
 
+  /** The number of the first reading that has not begun. */
+  get next(): number {
+    return this.#begun + 1
+  }
+
   outside(set: ConsistencySet): LinkTopic[] {
     return [...this.#topics.values()].filter(({ name }) => !selectsTopic(set, name))
   }
 
   /** Returns the number of a reading that begins after this call. `tookMs` is how long the set's own readings took. */
   request(source: SourceCluster, stop: AbortSignal, tookMs: number): number {
-    this.#requested = this.#begun + 1
+    this.#requested = this.next
     this.#timeoutMs = Math.max(READ_MS, 2 * tookMs)
     this.#readIfDue(source, stop)
     return this.#requested
@@ -150,7 +161,7 @@ export class LinkTopics {
     const sinceMs = this.#parts.clock.monotonicMs() - this.#begunMs
     if (this.#reading || this.#requested <= this.#begun || sinceMs < this.#pauseMs) return
     this.#begunMs = this.#parts.clock.monotonicMs()
-    this.#clockMs += Math.min(sinceMs, WAIT_MS / 4)
+    this.#clockMs += Math.min(sinceMs, LATE_MS / 4)
     this.#reading = this.#read({ source, signal: stop }).finally(() => {
       this.#reading = undefined
     })
@@ -161,6 +172,7 @@ export class LinkTopics {
     const begun = { number: ++this.#begun, lastSerial: this.#parts.desired.lastSerial }
     const mirrors = this.#mirrors()
     const records = new Map(mirrors.map(record => [record.sourceTopic, record]))
+    this.#listed = 0
     const found = await this.#readEnds([...records.keys()], query)
     const topics = [...found].map(([name, read]) => {
       const topic = this.#topics.get(name) ?? new LinkTopic(name)
@@ -171,13 +183,14 @@ export class LinkTopics {
         { number: begun.number, atMs: this.#clockMs, ends: read?.ends },
       ]
       this.#compare(topic)
-      const waitMs = record && !isFollowing(record) ? 1 : WAIT_MS
+      const waitMs = record && !isFollowing(record) ? 1 : LATE_MS
       topic.isLate ||= this.#clockMs - (topic.pending[0]?.atMs ?? Infinity) >= waitMs
       return topic
     })
     this.#topics = new Map(topics.map(topic => [topic.name, topic]))
     this.#mirrored.keepOnly(new Set(mirrors.map(({ topicId }) => topicId)))
-    this.#pauseMs = listingPauseMs(found.values().reduce((sum, read) => sum + (read?.ends.length ?? 0), 0))
+    const partitions = found.values().reduce((sum, read) => sum + (read?.ends.length ?? 0), 0)
+    this.#pauseMs = listingPauseMs(Math.max(partitions, this.#listed))
     this.last = begun
     await this.#describe(
       topics.filter(({ isLate }) => isLate),
@@ -202,7 +215,10 @@ export class LinkTopics {
         }
       }
       const readSelected = async (): Promise<void> => {
-        const selected = (await this.#link.selectedTopics(mirrored, { source, signal })) ?? []
+        const onListed = (partitions: number): void => {
+          this.#listed = partitions
+        }
+        const selected = (await this.#link.selectedTopics(mirrored, { source, signal, onListed })) ?? []
         found.delete(UNLISTED_NAME)
         await Promise.all(selected.filter(name => this.#isOutsideASet(name)).map(read))
       }
@@ -230,7 +246,7 @@ export class LinkTopics {
       const producers = found.get(topic)
       topic.failingSinceMs = producers ? undefined : (topic.failingSinceMs ?? this.#clockMs)
       // A source that is just being lost fails too, and its last checked cut must then stay.
-      if (after && this.#clockMs - (topic.failingSinceMs ?? -Infinity) >= WAIT_MS)
+      if (after && this.#clockMs - (topic.failingSinceMs ?? -Infinity) >= LATE_MS)
         topic.described = { after, producers }
     }
   }
@@ -246,29 +262,40 @@ export class LinkTopics {
 
   #compare(topic: LinkTopic): void {
     const { record, pending } = topic
-    const reached = pending.findLast(({ ends }) =>
+    const fetched = pending.findLast(({ ends }) =>
       record && ends ? this.#mirrored.contains(record, ends) : ends?.every(({ offset }) => offset === 0),
+    )
+    if (!fetched) return
+    const isStable = ({ offset }: PartitionEnd, partition: number): boolean =>
+      offset <= (topic.stableEnds[partition] ?? offset)
+    const reached = pending.findLast(
+      ({ number, atMs, ends }) =>
+        number <= fetched.number && (fetched.atMs - atMs >= MARKER_MS || ends?.every(isStable)),
     )
     if (!reached) return
     topic.mirroredTo = reached.number
     topic.pending = pending.slice(pending.indexOf(reached) + 1)
-    topic.isLate &&= this.#clockMs - reached.atMs >= WAIT_MS / 2
+    topic.isLate &&= this.#clockMs - fetched.atMs >= LATE_MS / 2
     if (!topic.isLate) topic.failingSinceMs = undefined
   }
 
-  /** An open transaction does not matter here: it is another application's, or its producer is reported. */
   async #readLog(record: MirrorRecord, partition: number, wanted: number): Promise<number> {
     const { destination } = this.#parts
     const own = destination.replication ? undefined : await destination.openNodeLog(record.topicId, partition)
     const log = own ?? (await destination.openLog(record.topicId, partition))
     const state = log.state()
-    const producers = this.#topics.get(record.sourceTopic)?.producers ?? []
+    const { producers = [], stableEnds = [] } = this.#topics.get(record.sourceTopic) ?? {}
     producers[partition] = log.producerIds?.() ?? []
     // Two sets would otherwise wait for each other's cuts.
-    if (state.visibleEnd !== undefined) return state.logEndOffset
+    if (state.visibleEnd !== undefined) {
+      stableEnds[partition] = state.logEndOffset
+      return state.logEndOffset
+    }
     const end = replicatedEnd(state)
     if (end < wanted) return 0
+    const stable = stableEnd(log)
     await own?.flush()
+    stableEnds[partition] = stable
     return end
   }
 }

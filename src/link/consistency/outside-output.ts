@@ -15,9 +15,17 @@ export class OutsideOutput {
   readonly #producers = new Set<string>()
   /** The lists of producers that have none of those. */
   #unrelated = new WeakSet<Iterable<bigint>>()
+  /** A reading that began after the transactions of the stored cut had ended. */
+  #cutReading: number
 
   constructor(topics: LinkTopics) {
     this.topics = topics
+    this.#cutReading = topics.next
+  }
+
+  /** After a change of the set's members, some producers may no longer be its own. */
+  forgetProducers(): void {
+    this.#producers.clear()
   }
 
   noteProducer(id: string): void {
@@ -63,6 +71,7 @@ export class OutsideOutput {
 
   /** For a cut whose transactions had ended before this reading. */
   othersAt(set: ConsistencySet, number: number, { knowsProducers }: { readonly knowsProducers: boolean }): OtherTopics {
+    this.#cutReading = number
     const behind = this.topics.outside(set).filter(({ mirroredTo }) => mirroredTo < number)
     const lagging = behind.filter(({ described }) => knowsProducers && described?.producers).slice(0, LAGGING_MAX)
     const namesOf = (topics: readonly LinkTopic[]): string[] =>
@@ -75,6 +84,22 @@ export class OutsideOutput {
       unchecked: namesOf(behind.filter(topic => !lagging.includes(topic))),
       lastSerial: this.topics.last.lastSerial,
       producers: [...this.#producers].slice(-STORED_PRODUCERS_MAX),
+    }
+  }
+
+  /** The stored cut without the topics that have caught up with it. Undefined if none has. */
+  afterCatchUp(set: ConsistencySet, cut: CutRecord): CutRecord | undefined {
+    const { others } = cut
+    if (!others) return undefined
+    const topics = this.topics.outside(set)
+    const lags = (name: string): boolean =>
+      !topics.some(topic => topic.name === name && topic.mirroredTo >= this.#cutReading)
+    // A full list does not name every topic.
+    const isFull = others.unchecked.length >= LAGGING_MAX
+    if (isFull || [...others.lagging, ...others.unchecked].every(lags)) return undefined
+    return {
+      ...cut,
+      others: { ...others, lagging: others.lagging.filter(lags), unchecked: others.unchecked.filter(lags) },
     }
   }
 

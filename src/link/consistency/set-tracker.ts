@@ -6,7 +6,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
-import { HOLD_KEY, setsOf } from '../config/consistency-configs.ts'
+import { type ConsistencySet, HOLD_KEY, setsOf } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
@@ -67,6 +67,8 @@ export class SetTracker {
   readonly #newestCommits = new NewestCommits()
   readonly #parts: TrackerParts
   readonly #reader: SourceReader
+  /** The definition in the last round. */
+  #set: ConsistencySet | undefined
   #search: CutSearch | undefined
   readonly #checkedSearches = new WeakSet<CutSearch>()
   #reading: Promise<void> | undefined
@@ -101,8 +103,11 @@ export class SetTracker {
   async round(members: SetMembers, link: TrackedLink, signal: AbortSignal): Promise<void> {
     const { desired, clock } = this.#parts
     const stored = desired.cut(members.linkId, members.set.name)
+    const hasChanged = stored ? !covers(stored, members) : !isDeepStrictEqual(members.set, this.#set ?? members.set)
+    this.#set = members.set
+    if (hasChanged) this.outside.forgetProducers()
     if (members.problem !== undefined) return await this.#release(members, members.problem)
-    if (stored && !covers(stored, members)) return await this.#release(members, 'the members of the set have changed')
+    if (stored && hasChanged) return await this.#release(members, 'the members of the set have changed')
     // New members may be the remedy.
     if (this.#unfit && !covers(this.#unfit.of, members)) this.#unfit = undefined
     if (this.#unfit && clock.monotonicMs() - this.#unfit.atMs < RETRY_MS && !stored) return
@@ -172,6 +177,8 @@ export class SetTracker {
       ? clock.monotonicMs() - this.#readingSinceMs < 3 * READING_WAIT_MS
       : search.isPending && error === undefined
     this.isPending = mayFind && halted === undefined && !paused
+    const caughtUp = stored && !found && this.outside.afterCatchUp(members.set, stored)
+    if (caughtUp) await replaceCut(this.#parts, stored, { before: stored, next: caughtUp })
     if (!found?.timeMs || this.#unfit || outsideWrite !== undefined) return
     if (stored) {
       // A search forgets no offset, so only its first cut can lack one.

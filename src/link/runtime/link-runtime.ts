@@ -131,7 +131,7 @@ export class LinkRuntime {
     return running?.topicId === topicId ? running.metrics[partition] : undefined
   }
 
-  selectedTopics(...[mirrored, { source, signal }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
+  selectedTopics(...[mirrored, { source, signal, onListed }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {
     const { linkId, status, configs, health, autoCreation, selection } = this
     if (!status || !createsMirrors(configs, selection)) return undefined
     const list = async (): Promise<string[]> => {
@@ -139,6 +139,7 @@ export class LinkRuntime {
       return await selectedTopics(
         { ...autoCreateParts(this.#parts, link, signal), readStatus: () => status.recent() },
         mirrored,
+        onListed,
       )
     }
     return list()

@@ -98,13 +98,23 @@ test('a new coordinator finds unfetched output of a producer that has gone quiet
   match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
 })
 
-test("another application's records and open transaction do not delay the cut", async t => {
+test("another application's open transaction delays the cut by seconds only", async t => {
   const fixture = await withAlerts(t)
   fixture.writer.write(ALERTS, 2, { id: 30, epoch: 0 })
   fixture.work(5)
-  await fixture.pass(2)
+  await fixture.pass(6)
   deepEqual(await outcomeOf(fixture), [true, 15])
 })
+
+for (const hasMarker of [false, true])
+  test(`a cut waits for the marker of a second producer's output (marker: ${hasMarker})`, async t => {
+    const fixture = await withAlerts(t)
+    fixture.writer.write(ALERTS, 5, { id: 30, epoch: 0 })
+    fixture.work(5)
+    if (hasMarker) fixture.writer.mark(ALERTS, 'commit', { id: 30, epoch: 1 })
+    await fixture.pass(2)
+    deepEqual(await outcomeOf(fixture), [true, hasMarker ? 15 : 10])
+  })
 
 test('a set that fails over without a lagging mirror keeps its cut, and names its groups', async t => {
   const fixture = await withAlerts(t)
@@ -198,7 +208,7 @@ test('a plain commit while no node runs ends the stored cut', async t => {
   equal(fixture.set.state, 'NO_CUT')
 })
 
-test('a failover that requires the cut refuses a set without one, and takes the other topics', async t => {
+test('a failover that requires the cut stops no topic if a set has none', async t => {
   const fixture = await withAlerts(t)
   raiseAlerts(fixture)
   await fixture.pass(3)
@@ -206,7 +216,7 @@ test('a failover that requires the cut refuses a set without one, and takes the 
     const rows = await fixture.failOver({ requireCut: true, validateOnly }, ALL)
     deepEqual(
       rows.map(row => row.errorName),
-      ['MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP', undefined],
+      ['MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP'],
     )
     match(rows[0]?.errorMessage ?? '', /also writes alerts.*without --require-cut/)
   }
@@ -235,3 +245,89 @@ for (const consents of [false, true])
       [!consents, !consents],
     )
   })
+
+function transact(fixture: SetFixture, places: readonly (typeof ALERTS)[]): void {
+  for (const place of places) fixture.writer.write(place, 1, { id: 30, epoch: 0 })
+  for (const place of places) fixture.writer.mark(place, 'commit', { id: 30, epoch: 1 })
+}
+
+test('a fallback long after a refusal still repeats the output that lags', async t => {
+  const fixture = await withAlerts(t, { 'consumer.offset.rewind.max.ms': '60000' })
+  fixture.source.stalled.add('alerts')
+  raiseAlerts(fixture)
+  await fixture.pass(20)
+  await fixture.failOver({ requireCut: true }, ALL)
+  await fixture.pass(70)
+  deepEqual(await outcomeOf(fixture), [false, 10])
+})
+
+test('an aborted commit is no evidence', async t => {
+  const fixture = await withAlerts(t)
+  const place = offsetsPlace('billing')
+  for (const producer of [undefined, { id: 40, epoch: 0 }])
+    fixture.writer.write(place, [{ ...ORDERS, group: 'billing', offset: 10 }], producer)
+  fixture.writer.mark(place, 'abort', { id: 40, epoch: 1 })
+  await fixture.pass(75)
+  match(fixture.set.reason ?? '', /"billing" commits offsets outside transactions/)
+})
+
+test('a restart does not forget the write outside the set of a producer that commits no offsets', async t => {
+  const fixture = await withAlerts(t)
+  transact(fixture, [ALERTS, INVOICES])
+  await fixture.pass(5)
+  await restart(fixture)
+  for (let second = 0; second < 10; second++) {
+    await fixture.pass(1)
+    equal(fixture.set.state, 'NO_CUT')
+  }
+  match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
+})
+
+test("the producers of a removed topic are no longer the set's", async t => {
+  const fixture = await withAlerts(t, withSet(ALL))
+  transact(fixture, [ALERTS])
+  await fixture.pass(4)
+  await fixture.engine.alterLinkConfigs('west', [{ name: SETS_KEY, operation: 'SET', value: withSet()[SETS_KEY] }], {
+    validateOnly: false,
+  })
+  await fixture.pass(10)
+  equal(fixture.set.state, 'CONSISTENT')
+})
+
+test('a topic that has caught up with a stalled cut causes no fallback', async t => {
+  const fixture = await withAlerts(t)
+  fixture.source.stalled.add('alerts')
+  raiseAlerts(fixture, { inTransaction: false })
+  await fixture.pass(20)
+  fixture.source.stalled.add('invoices')
+  fixture.work(1)
+  await fixture.pass(2)
+  fixture.source.stalled.delete('alerts')
+  await fixture.pass(5)
+  deepEqual(await outcomeOf(fixture), [true, 15])
+})
+
+test('the state of a set counts a topic that was just failed over, as a failover of the whole link does', async t => {
+  const fixture = await withAlerts(t)
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['alerts'] }, validateOnly: false })
+  raiseAlerts(fixture, { inTransaction: false })
+  await fixture.pass(20)
+  equal(fixture.set.state, 'NO_CUT')
+  deepEqual(await outcomeOf(fixture), [false, 10])
+})
+
+test('a failover warns of the topics of another set whose cut has stalled', async t => {
+  const { sets } = JSON.parse(withSet()[SETS_KEY])
+  const fixture = await withAlerts(t, {
+    [SETS_KEY]: JSON.stringify({ sets: [...sets, { name: 'alarms', topics: ['alerts', 'pages'], groups: [] }] }),
+  })
+  await fixture.mirror('pages')
+  await fixture.pass(10)
+  fixture.source.stalled.add('pages')
+  fixture.writer.write({ topic: 'pages', partition: 0 }, 1)
+  await fixture.pass(20)
+  raiseAlerts(fixture, { inTransaction: false })
+  await fixture.pass(6)
+  const [row] = await fixture.failOver({}, [...ALL, 'pages'])
+  match(textsOf(row?.warnings).join(), /before its cut: pages, alerts\. If the groups/)
+})

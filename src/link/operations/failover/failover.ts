@@ -22,6 +22,7 @@ import {
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { type FailoverPlan, planFailover } from './plan/plan-failover.ts'
+import { refuseFallback, setThatFallsBack } from './plan/plan-sets.ts'
 import { cancelCreations, withCreations } from './plan/unfinished-creations.ts'
 import { failoverReport } from './report/failover-report.ts'
 import { storedReport } from './report/stored-report.ts'
@@ -50,12 +51,12 @@ export async function failOver(
   const missing = request.together ? topics.find(topic => !context.desired.mirror(linkId, topic)) : undefined
 
   const planned = planFailover(context, link, { ...request, topics })
+  const fallback = request.requireCut ? await setThatFallsBack(context, linkId, (await planned).mirrors) : undefined
   // Only the response waits for these two.
-  const creations = missing === undefined ? cancelCreations(context, linkId, request) : []
+  const creations = missing === undefined && !fallback ? cancelCreations(context, linkId, request) : []
   const compared =
     validateOnly && !isDrill ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS }) : []
   const plan = await planned
-  const setOf = request.requireCut ? await previewSets(context, linkId, { plans: plan.mirrors }) : undefined
 
   const phases = new Phases(context.clock)
   const errors = new Map<string, unknown>()
@@ -68,9 +69,10 @@ export async function failOver(
         assertCurrentMetadata(context)
         const own = missing === undefined && plan.mirrors.get(mirrorTopic)
         if (!own) throw context.changes.notFound({ linkId, mirrorTopic: missing ?? mirrorTopic })
+        if (fallback) refuseFallback(context.changes.current({ linkId, mirrorTopic }), fallback)
         results.set(
           mirrorTopic,
-          await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own, setOf }),
+          await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own }),
         )
       } catch (error) {
         errors.set(mirrorTopic, error)

@@ -99,7 +99,8 @@ export function choosePoint(parts: Parts, link: Link, request: RecoveryRequest):
     rewindMs,
     protects(sourceTopic) {
       const name = desired.mirrorsOf(linkId).find(record => record.sourceTopic === sourceTopic)?.mirrorTopic
-      if (!choice?.rewinds || (name !== undefined && !names.has(name))) return false
+      if (!choice?.rewinds || (name !== undefined && !mirrors.some(({ mirrorTopic }) => mirrorTopic === name)))
+        return false
       return !partial?.stale.includes(name ?? unmirroredName(sourceTopic))
     },
   }

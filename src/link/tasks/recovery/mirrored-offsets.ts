@@ -138,7 +138,7 @@ export class MirroredOffsets {
  * A transaction's offsets can become visible before its other markers are written. Its records therefore count only
  * with their marker, or a failover would abort output whose input the group has committed.
  */
-function stableEnd(log: ReadableLog): number {
+export function stableEnd(log: ReadableLog): number {
   const { highWatermark, lastStableOffset = highWatermark, underMinIsr } = log.state()
   const replicated = Math.max(lastStableOffset, underMinIsr?.replicatedEnd ?? 0)
   return log.openTransactions().reduce((end, { firstOffset }) => Math.min(end, firstOffset), replicated)

@@ -12,7 +12,11 @@ import type { RoundMember } from './round-list.ts'
 /** The source topics that auto-create selects, apart from `mirrored`. Undefined if the link creates no mirrors. */
 export type SelectedTopics = (
   mirrored: ReadonlySet<string>,
-  query: { readonly source: SourceCluster; readonly signal: AbortSignal },
+  query: {
+    readonly source: SourceCluster
+    readonly signal: AbortSignal
+    readonly onListed?: (partitions: number) => void
+  },
 ) => Promise<readonly string[]> | undefined
 
 /** Six zero bytes. A random UUID begins with them once in 2^48 times. */

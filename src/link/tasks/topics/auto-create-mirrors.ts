@@ -62,9 +62,14 @@ export async function autoCreateMirrors(parts: AutoCreateParts): Promise<readonl
 }
 
 /** The source topics that auto-create should mirror, whether or not it can. It omits `mirrored`, and changes nothing. */
-export async function selectedTopics(parts: AutoCreateParts, mirrored: ReadonlySet<string>): Promise<string[]> {
+export async function selectedTopics(
+  parts: AutoCreateParts,
+  mirrored: ReadonlySet<string>,
+  onListed?: (partitions: number) => void,
+): Promise<string[]> {
   const { source, link, signal } = parts
   const listed = await source.describeTopics('all', signal)
+  onListed?.(listed.reduce((sum, { partitions }) => sum + partitions.length, 0))
   const others = listed.filter(({ name, partitions }) => partitions.length > 0 && !mirrored.has(name))
   if (others.length === 0) return []
   const origins = parts.originsOf(await parts.readStatus())

@@ -244,7 +244,7 @@ export function failoverParts(plan: Plan, lockstep: Writing['lockstep']): Step['
       lockstep(`mirror failover --link ${plan.request.link} --pattern '.*'${hasSets ? ' --require-cut' : ''} --wait`),
     ),
     hasSets &&
-      'The command refuses the topics of a consistency set that would not end at its cut, and fails over the others. If it refuses a set, keep that application stopped, remove the cause that the result names, and repeat the command. If you cannot remove the cause, repeat the command without `--require-cut`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/exactly-once.md).',
+      'The command stops no topic if a consistency set would not end at its cut. If it refuses a set, remove the cause that the result names, and repeat the command. If you cannot remove the cause, repeat the command without `--require-cut`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/exactly-once.md).',
   ]
 }
 

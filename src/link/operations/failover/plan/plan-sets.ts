@@ -4,16 +4,20 @@ import { within } from '../../../../core/async/time-limit.ts'
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
+import type { FailoverConsistency } from '../../../api/consistency-api.ts'
+import { linkError } from '../../../api/errors.ts'
 import { selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
+import { cutTimeOf, type DecisionParts, REQUIRE_OPTION } from '../../../consistency/cut-decision.ts'
+import { previewSets } from '../../../consistency/cut-report.ts'
+import { LATE_MS } from '../../../consistency/link-topics.ts'
 import { unprotectedTopics } from '../../../consistency/outside-output.ts'
 import { setOfMirror } from '../../../consistency/set-members.ts'
-import type { OperationContext } from '../../../runtime/operation-context.ts'
-import type { PlannedSet } from '../../../state/records/failover-record.ts'
-import { canBeCut } from '../../../state/records/mirror-phase.ts'
+import { mirrorsInCut } from '../../../state/cut-visibility.ts'
+import type { CutRecord } from '../../../state/records/cut-record.ts'
+import type { FailoverRecord, PlannedSet } from '../../../state/records/failover-record.ts'
+import { canBeCut, hasStopped, isRunning, isStopping } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import type { RecoveryPlan } from './plan-recovery.ts'
-
-type Context = Pick<OperationContext, 'desired' | 'clock' | 'runtime'>
 
 export interface SetsRequest extends Pick<MirrorActionOptions, 'requireCut'> {
   readonly topics: readonly string[]
@@ -24,11 +28,12 @@ const READ_MS = 400
 
 /** Resolves to the findings for a mirror. */
 export async function planSets(
-  { desired, clock, runtime }: Context,
+  context: DecisionParts,
   linkId: Uuid,
   { topics, requireCut = false }: SetsRequest,
   recovery: RecoveryPlan | undefined,
 ): Promise<(record: MirrorRecord) => PlannedSet | undefined> {
+  const { desired, clock, runtime } = context
   const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
   const sets = new Set(mirrors.filter(canBeCut).flatMap(record => setOfMirror(desired, record) ?? []))
   const running = runtime(linkId)?.sets
@@ -43,9 +48,45 @@ export async function planSets(
     planned.set(set.name, {
       requiresCut: requireCut,
       outsideWrite: running?.tracker(set.name).outside.outsideWrite(set, all),
-      unprotected: unprotectedTopics(cut, all, name => recovery?.protects(name) === true),
+      unprotected: [
+        ...new Set([
+          ...unprotectedTopics(cut, all, name => recovery?.protects(name) === true),
+          ...(cut ? topicsOfOlderCuts(context, cut) : []),
+        ]),
+      ],
       unread: listed(newer.map(({ mirrorTopic }) => mirrorTopic)),
     })
   }
   return record => planned.get(setOfMirror(desired, record)?.name)
+}
+
+/** A cut does not wait for that of another set, whose failover drops the records beyond it. */
+function topicsOfOlderCuts(context: DecisionParts, cut: CutRecord): string[] {
+  return context.desired
+    .cutsOf(cut.linkId)
+    .filter(other => other.timeMs !== undefined && cutTimeOf(context, cut) - cutTimeOf(context, other) >= LATE_MS)
+    .flatMap(other => mirrorsInCut(context.desired, other).map(({ record }) => record.sourceTopic))
+}
+
+/** The first set of a request that would not fail over exactly once, unless its failover was accepted before. */
+export async function setThatFallsBack(
+  context: DecisionParts,
+  linkId: Uuid,
+  plans: ReadonlyMap<string, FailoverRecord>,
+): Promise<FailoverConsistency | undefined> {
+  const setOf = await previewSets(context, linkId, { plans })
+  return [...plans.keys()]
+    .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+    .filter(isRunning)
+    .map(record => setOf(record)?.consistency)
+    .find(consistency => consistency?.isConsistent === false)
+}
+
+/** The other topics of the request are refused too. Once stopped, they could neither catch up nor join the set. */
+export function refuseFallback(record: MirrorRecord, { set, reason: cause }: FailoverConsistency): void {
+  if (isStopping(record) || hasStopped(record)) return
+  const reason =
+    `the consistency set "${set}" would not fail over exactly once: ${cause}. ` +
+    `To fall back to the recovery point, repeat the failover without ${REQUIRE_OPTION}`
+  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
 }

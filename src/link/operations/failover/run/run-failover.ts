@@ -5,14 +5,13 @@ import { messageOf } from '../../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
 import { coded, type Warning } from '../../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../../api/errors.ts'
-import { AS_REQUESTED, decideCut, REQUIRE_OPTION } from '../../../consistency/cut-decision.ts'
+import { AS_REQUESTED, decideCut } from '../../../consistency/cut-decision.ts'
 import { assertCanEndAtCut } from '../../../consistency/cut-guards.ts'
-import type { SetEnding } from '../../../consistency/cut-report.ts'
 import { uncheckedGapsWarning } from '../../../mirror/gaps/gap-checkpoint.ts'
 import { assertTransition, type OperationContext } from '../../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../../state/mirror-changes.ts'
 import { type FailoverRecord, storable } from '../../../state/records/failover-record.ts'
-import { hasStopped, isRunning, isStopping } from '../../../state/records/mirror-phase.ts'
+import { hasStopped, isStopping } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../../state/transition.ts'
@@ -31,8 +30,6 @@ export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
   /** What the plan has found for this mirror. */
   readonly plan: FailoverRecord
-  /** How the mirror's consistency set would end. Present if the request requires the cut. */
-  readonly setOf?: ((record: MirrorRecord) => SetEnding | undefined) | undefined
   /** All topics of the request. Absent if the link is being deleted, which fails all its mirrors over. */
   readonly topics?: readonly string[]
   /** Do not contact the peer about a reverse in progress, because the link is being deleted. */
@@ -109,12 +106,6 @@ export async function assertAcceptable(
 ): Promise<void> {
   if (!options.acceptFillers) await assertStoppable(context, record)
   if (options.topics && !options.useLatestOffsets) await assertCanEndAtCut(context, record, options.topics)
-  const { consistency } = (isRunning(record) && options.setOf?.(record)) || {}
-  if (!consistency || consistency.isConsistent) return
-  const reason =
-    `its consistency set "${consistency.set}" would not fail over exactly once: ${consistency.reason}. ` +
-    `To fall back to the recovery point, repeat the failover without ${REQUIRE_OPTION}`
-  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
 }
 
 /** Throws MIRROR_CANNOT_STOP if the destination refuses a stop that has not been accepted yet. */
