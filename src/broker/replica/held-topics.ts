@@ -8,10 +8,10 @@ import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { TopicHold, VisibleEnd } from '../../core/vocabulary/visible-end.ts'
+import { HIDDEN_SHARE_MAX } from '../../core/vocabulary/visible-end.ts'
 import { AppendRates } from './append-rates.ts'
 import type { Hold } from './leading/hold-back.ts'
 import type { Partition } from './partition.ts'
-import { HIDDEN_SHARE_MAX } from './tail/local-limit.ts'
 
 export interface HeldTopicsFile {
   readonly topicIds: readonly string[]

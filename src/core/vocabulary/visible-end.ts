@@ -17,3 +17,6 @@ export const restartsAt = (
   log: { readonly logStartOffset: number; readonly logEndOffset: number; readonly holdLimit?: number | undefined },
   offset: number,
 ): boolean => log.logStartOffset === log.logEndOffset && offset <= (log.holdLimit ?? offset)
+
+/** A node cannot drop hidden records, and the other mirrors need the rest of its disk limit. */
+export const HIDDEN_SHARE_MAX = 0.5

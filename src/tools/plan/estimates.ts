@@ -1,6 +1,6 @@
 /** Estimates the first copy and the nodes' resources. An estimate whose input is unknown is undefined. */
 import { type FillAbilities, gapFill, startFill } from '../../adapters/destination/client/preview/mirror-preview.ts'
-import { HIDDEN_SHARE_MAX } from '../../broker/replica/tail/local-limit.ts'
+import { HIDDEN_SHARE_MAX } from '../../core/vocabulary/visible-end.ts'
 import { DEFAULT_HOLD_MS } from '../../link/config/consistency-configs.ts'
 import { clientModeProperties } from '../../node/client/client-mode-properties.ts'
 import { workingNodes } from './node-count.ts'

@@ -2,6 +2,7 @@
 import { forEachBounded } from '../../../core/async/bounded-work.ts'
 import { type Clock, sharedSleep, sleep } from '../../../core/async/clock.ts'
 import type { DropEvidence } from '../../../core/vocabulary/evidence.ts'
+import { HIDDEN_SHARE_MAX } from '../../../core/vocabulary/visible-end.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
@@ -24,8 +25,6 @@ export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'
  * `blocked`, and its follower at `reserved`. Below `idle`, it may append a batch of any size.
  */
 const SHARE = { idle: 0.1, low: 0.6, high: 0.75, blocked: 0.8, reserved: 0.9 }
-/** A node cannot drop hidden records, and the other mirrors need the rest of its limit. */
-export const HIDDEN_SHARE_MAX = 0.5
 /** A segment takes at most this share, so that dropping one leaves most of the tail. */
 export const SEGMENT_SHARE = 1 / 32
 /**
