@@ -2,7 +2,7 @@
  * A year of a standby: random events of a company's calendar, with a drill, a disaster and a failback after every few.
  * CONTRIBUTING.md lists the environment variables.
  */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, ok } from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -52,6 +52,8 @@ test(`a drill that passes means that the failover works, with seed ${seed} [dril
   certificates.isShortLived = !upgrades
   certificates.renewNodes()
   for (const kind of KINDS) await company.deploy(kind)
+  // Client mode has no consistency sets.
+  if (mode === 'joined') await company.deploy('exactly-once')
   await company.installLockstep()
   await eventually(() => company.standby.run(`drill --link from-source`), { intervalMs: 2000 })
   if (upgrades) await upgrade(company)
@@ -66,6 +68,7 @@ test(`a drill that passes means that the failover works, with seed ${seed} [dril
   }
   await drillUntilPassed(company)
   deepEqual(company.violations, [])
+  ok(company.setResults.length === 0 || company.setResults.includes(true), 'every failover of the set has fallen back')
   await opened.close()
   await rm(folder, { recursive: true })
 })

@@ -5,7 +5,8 @@ import type { Acl } from '../security/acls-in-force.ts'
 import { allow } from '../security/secured-cluster.ts'
 import { type Region, WAIT } from './region.ts'
 
-export type Kind = 'plain' | 'transactional' | 'job'
+/** `exactly-once` is a job that commits its output and its offsets in one transaction. */
+export type Kind = 'plain' | 'transactional' | 'job' | 'exactly-once'
 
 interface Report {
   readonly acknowledged: readonly (readonly [value: string, partition: number, offset: number])[]
@@ -22,15 +23,19 @@ export class Application {
   /** By value, the records that the primary must have. */
   readonly acknowledged = new Map<string, { readonly partition: number; readonly offset: number }>()
   readonly processed = new Set<string>()
+  /** The flaws of an exactly-once job's output that earlier failovers have left. */
+  readonly knownFlaws = new Set<string>()
+  readonly kind: Kind
   lastError = ''
-  readonly #kind: Kind
+  readonly #isTransactional: boolean
   #region: Region | undefined
 
   constructor(name: string, kind: Kind) {
     this.name = name
-    this.#kind = kind
+    this.kind = kind
+    this.#isTransactional = kind === 'transactional' || kind === 'exactly-once'
     this.topic = `shop.${name}`
-    this.output = kind === 'job' ? `shop.${name}.out` : undefined
+    this.output = kind === 'job' || kind === 'exactly-once' ? `shop.${name}.out` : undefined
   }
 
   get topics(): string[] {
@@ -42,7 +47,7 @@ export class Application {
     return [
       ...this.topics.flatMap(topic => allow(name, ['TOPIC', topic], 'READ', 'WRITE')),
       ...allow(name, ['GROUP', name], 'READ'),
-      ...(this.#kind === 'transactional' ? allow(name, ['TRANSACTIONAL_ID', name], 'WRITE') : []),
+      ...(this.#isTransactional ? allow(name, ['TRANSACTIONAL_ID', name], 'WRITE') : []),
     ]
   }
 
@@ -54,7 +59,7 @@ export class Application {
     const { name, topic, output } = this
     await region
       .as(name)
-      .call('year-application', { op: 'start', name, topic, output, transactional: this.#kind === 'transactional' })
+      .call('year-application', { op: 'start', name, topic, output, transactional: this.#isTransactional })
     this.#region = region
   }
 

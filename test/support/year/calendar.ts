@@ -18,8 +18,12 @@ type Event = (company: Company, random: Random) => Promise<unknown>
 export const KINDS = ['plain', 'transactional', 'job'] as const
 const APPLICATIONS = { min: 2, max: 5 }
 
+/** The application of the consistency set keeps its topics and its group all year. */
+const withoutSet = ({ applications }: Company): Application[] =>
+  applications.filter(({ kind }) => kind !== 'exactly-once')
+
 async function deploy(company: Company, random: Random, regionsOfUser: Region[]): Promise<void> {
-  if (company.applications.length >= APPLICATIONS.max) await retire(company, random)
+  if (withoutSet(company).length >= APPLICATIONS.max) await retire(company, random)
   await (await company.deploy(pick(KINDS, random), regionsOfUser)).awaitWork()
 }
 
@@ -33,8 +37,8 @@ async function deleteGroup({ primary }: Company, application: Application): Prom
 }
 
 async function retire(company: Company, random: Random): Promise<void> {
-  if (company.applications.length <= APPLICATIONS.min) return
-  const application = pick(company.applications, random)
+  if (withoutSet(company).length <= APPLICATIONS.min) return
+  const application = pick(withoutSet(company), random)
   const { name, topic, topics, acls } = application
   const users = company.readers.filter(reader => reader.topic === topic).map(({ user }) => user)
   company.applications = company.applications.filter(other => other !== application)
@@ -100,7 +104,7 @@ export const CALENDAR = {
     for (const [value, { offset }] of done) if (offset < end) application.acknowledged.delete(value)
   },
   /** The application stays stopped until all are started at the next primary. */
-  'reset-group': (company, random) => deleteGroup(company, pick(company.applications, random)),
+  'reset-group': (company, random) => deleteGroup(company, pick(withoutSet(company), random)),
   async 'revoke-acl'({ readers, primary }, random) {
     const reader = Object.assign(pick(readers, random), { isRevoked: true })
     await primary.revoke(allow(reader.user, ['TOPIC', reader.topic], 'READ'))

@@ -46,6 +46,8 @@ export class Company {
   readonly violations: string[] = []
   /** By region, updates a client file that the operator has forgotten. */
   readonly forgottenFiles = new Map<Region, () => void>()
+  /** For each failover of a consistency set, whether its result was consistent. */
+  readonly setResults: boolean[] = []
   #deployed = 0
 
   private constructor(
@@ -146,6 +148,7 @@ export class Company {
           .replace(certificates.brokerStore, certificates.nodeStore)
           .replace(certificates.allAuthorities, certificates.nodeTrust),
       )
+    await this.#nameSets()
     await Promise.all(this.regions.map(region => region.startNodes()))
     for (const region of this.regions) await region.run(applyOf(region))
   }
@@ -161,6 +164,18 @@ export class Company {
       args,
     })
     equal(status, 0, `${command}\n${out}${err}`)
+  }
+
+  /** A plan proposes sets only for Kafka Streams, so the operator follows docs/exactly-once.md. */
+  async #nameSets(): Promise<void> {
+    const sets = this.applications
+      .filter(({ kind }) => kind === 'exactly-once')
+      .map(({ name, topics }) => ({ name, topics, groups: [name] }))
+    if (sets.length === 0) return
+    await this.primary.grant(allow('lockstep-east', ['TOPIC', '__consumer_offsets'], 'READ'))
+    const file = join(this.premises.folder, linksFileOf(this.standby))
+    const line = `mirror.consistency.sets: '${JSON.stringify({ sets })}'`
+    replaceFile(file, readFileSync(file, 'utf8').replace(/^( +)bootstrap\.servers:/m, `$1${line}\n$&`))
   }
 
   async #runGrants(script: string): Promise<void> {
@@ -179,5 +194,6 @@ export class Company {
   }
 }
 
-export const applyOf = ({ name }: Region): string =>
-  `apply -f dr/failback/${name === 'west' ? 'destination' : 'source'}-links.yaml`
+const linksFileOf = ({ name }: Region): string => `dr/failback/${name === 'west' ? 'destination' : 'source'}-links.yaml`
+
+export const applyOf = (region: Region): string => `apply -f ${linksFileOf(region)}`

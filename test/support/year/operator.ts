@@ -1,6 +1,7 @@
 /** The procedures of a plan's runbooks. The operator knows nothing but what the commands print. */
 import { ok } from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { AlterRow } from '../../../src/rest/schemas/mirrors.ts'
 import type { Company } from './company.ts'
 import { type Acknowledged, acknowledgedNow, committedAtPrimary, judgeOffsets, judgePrimary } from './oracle.ts'
 import { LINK } from './region.ts'
@@ -97,10 +98,17 @@ export async function disaster(company: Company, drillsTwice: boolean): Promise<
   const { primary: lost, standby, applications, options } = company
   await lost.kill()
   await Promise.all(applications.map(application => application.collect('kill')))
-  options.log(await standby.run(`mirror failover ${ALL}`).then(() => `failed over to the ${standby.name}`))
+  const rows: Pick<AlterRow, 'consistency'>[] = JSON.parse(await standby.run(`mirror failover ${ALL} -o json`))
+  const consistency = rows.find(row => row.consistency)?.consistency
+  options.log(`failed over to the ${standby.name}${consistency ? `: ${JSON.stringify(consistency)}` : ''}`)
+  if (consistency) company.setResults.push(consistency.is_consistent)
+  else if (options.mode === 'joined' && standby.name === 'west') company.violate('the failover has ignored the set')
   company.swap()
   await judgeOffsets(company, committed, { isExact: false })
-  await judgePrimary(company, passed.promised, passed.reportedLoss)
+  await judgePrimary(company, passed.promised, {
+    reportedLoss: passed.reportedLoss,
+    isExact: consistency?.is_consistent === true,
+  })
 }
 
 export async function failBack({ standby, options }: Company): Promise<void> {
@@ -118,5 +126,5 @@ export async function switchOver(company: Company): Promise<void> {
   await company.standby.run(`mirror reverse-and-start ${ALL} --together`)
   company.swap()
   await judgeOffsets(company, committed, { isExact: true })
-  await judgePrimary(company, promised, 0)
+  await judgePrimary(company, promised, { reportedLoss: 0, isExact: true })
 }

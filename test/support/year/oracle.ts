@@ -3,6 +3,8 @@ import type { Application } from './application.ts'
 import type { Company } from './company.ts'
 import type { Region } from './region.ts'
 
+const COMMITTED = { content: true, isolation: 'read_committed' } as const
+
 /** By application, the values that had been acknowledged at some moment. */
 export type Acknowledged = ReadonlyMap<Application, readonly string[]>
 
@@ -40,14 +42,21 @@ export async function judgeOffsets(
 
 /** The offset of each value. */
 async function contentsOf({ admin }: Region, topic: string): Promise<Map<string, number>> {
-  const partitions = await admin.consume(topic, { content: true, isolation: 'read_committed' })
+  const partitions = await admin.consume(topic, COMMITTED)
   return new Map(
     Object.values(partitions).flatMap(({ records }) => records.map(row => [String(row[7]), row[0]] as const)),
   )
 }
 
-/** Starts the applications at the primary. At most `reportedLoss` of the `promised` records may be missing there. */
-export async function judgePrimary(company: Company, promised: Acknowledged, reportedLoss: number): Promise<void> {
+/**
+ * Starts the applications at the primary. At most `reportedLoss` of the `promised` records may be missing there. With
+ * `isExact`, an exactly-once job must also repeat nothing.
+ */
+export async function judgePrimary(
+  company: Company,
+  promised: Acknowledged,
+  { reportedLoss, isExact }: { reportedLoss: number; isExact: boolean },
+): Promise<void> {
   const losses = await Promise.all(
     company.applications.map(application =>
       judgeApplication(company, application, promised.get(application) ?? []).catch(error => {
@@ -58,6 +67,13 @@ export async function judgePrimary(company: Company, promised: Acknowledged, rep
   )
   const lost = losses.reduce((sum, each) => sum + each, 0)
   if (lost > reportedLoss) company.violate(`${lost} records are lost (${losses}), but ${reportedLoss} were reported`)
+  for (const application of company.applications.filter(({ kind }) => kind === 'exactly-once')) {
+    const { name, knownFlaws } = application
+    const flaws = (await flawsOf(company.primary, application)).filter(flaw => !knownFlaws.has(flaw))
+    if (isExact && flaws.length > 0) company.violate(`${name} has ${flaws.length} wrong results: ${flaws[0]}`)
+    else company.options.log(`${name} has ${flaws.length} new flaws in its output`)
+    for (const flaw of flaws) knownFlaws.add(flaw)
+  }
   for (const { user, topic, isRevoked } of company.readers) {
     const result = await company.primary
       .as(user)
@@ -69,6 +85,21 @@ export async function judgePrimary(company: Company, promised: Acknowledged, rep
     if (!(isRevoked ? /Authorization|Authentication/ : /^access$/).test(result))
       company.violate(`${isRevoked ? 'the revoked' : 'the valid'} ${user} gets ${result}`)
   }
+}
+
+/** Finds the copies that are repeated or have no input. The job is running, so its output is read first. */
+async function flawsOf({ admin }: Region, { topic, output = '' }: Application): Promise<string[]> {
+  const copies = Object.values(await admin.consume(output, COMMITTED)).flatMap(({ records }) => records)
+  const inputs = await admin.consume(topic, COMMITTED)
+  const present = new Set(Object.values(inputs).flatMap(({ records }) => records.map(row => row[7])))
+  return [...Map.groupBy(copies, row => row[7])].flatMap(([value, rows]) => {
+    const [partition = 0, offset = 0] = String(rows[0]?.[6]).split('@').map(Number)
+    const hasInput = present.has(value) || offset < (inputs[partition]?.start ?? 0)
+    return [
+      ...(rows.length > 1 ? [`${value} is copied ${rows.length} times`] : []),
+      ...(hasInput ? [] : [`${value} is copied, but is no input`]),
+    ]
+  })
 }
 
 /** Resolves to the number of promised records that are missing. */
@@ -86,8 +117,12 @@ async function judgeApplication(
   }
   await application.start(company.primary)
   await application.awaitWork()
+  // Kafka acknowledges a commit before it writes the markers, but completes it before the next transaction.
+  if (application.kind === 'exactly-once') await application.awaitWork()
   const done = output ? await contentsOf(company.primary, output) : processed
-  const skipped = [...present.keys()].filter(value => !done.has(value) || !processed.has(value))
+  // A transaction can commit although its job is killed before it learns that, so only the output counts there.
+  const isProcessed = (value: string): boolean => application.kind === 'exactly-once' || processed.has(value)
+  const skipped = [...present.keys()].filter(value => !done.has(value) || !isProcessed(value))
   if (skipped.length > 0) company.violate(`${name} has skipped ${skipped.length} of ${present.size} records`)
   return promised.filter(value => !present.has(value)).length
 }

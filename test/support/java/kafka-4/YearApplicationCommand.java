@@ -18,8 +18,9 @@ import org.apache.kafka.clients.producer.RecordMetadata;
 
 /**
  * args: {op, name, ...}. `start` takes {bootstrap, properties, topic, output?, transactional}, and copies what it reads to
- * `output`. `take`, `stop` and `kill` return {acknowledged: [[value, partition, offset]], processed: [value], error} since the last
- * call. The application restarts after an error, as a supervisor would restart it.
+ * `output`, with PARTITION@OFFSET as the key. If it does so in transactions, these also commit its offsets. `take`, `stop` and
+ * `kill` return {acknowledged: [[value, partition, offset]], processed: [value], error} since the last call. The application
+ * restarts after an error, as a supervisor would restart it.
  */
 public final class YearApplicationCommand implements Command {
     private final Map<String, Running> running = new ConcurrentHashMap<>();
@@ -114,19 +115,24 @@ public final class YearApplicationCommand implements Command {
                 sent.put(value, producer.send(new ProducerRecord<>(topic, partition.partition(), null, value.getBytes())));
             }
             if (args.has("output")) {
-                for (var record : records) copies.add(producer.send(new ProducerRecord<>(args.get("output").asText(), record.value())));
+                for (var record : records) {
+                    byte[] place = (record.partition() + "@" + record.offset()).getBytes();
+                    copies.add(producer.send(new ProducerRecord<>(args.get("output").asText(), place, record.value())));
+                }
             }
             for (var copy : copies) copy.get();
             List<Object> rows = new ArrayList<>();
             for (var entry : sent.entrySet()) {
                 rows.add(List.of(entry.getKey(), entry.getValue().get().partition(), entry.getValue().get().offset()));
             }
+            boolean isExactlyOnce = isTransactional && args.has("output");
+            if (isExactlyOnce && !records.isEmpty()) producer.sendOffsetsToTransaction(records.nextOffsets(), consumer.groupMetadata());
             if (isTransactional) producer.commitTransaction();
             synchronized (this) {
                 acknowledged.addAll(rows);
                 for (var record : records) processed.add(new String(record.value()));
             }
-            if (!records.isEmpty()) consumer.commitSync();
+            if (!isExactlyOnce && !records.isEmpty()) consumer.commitSync();
         }
     }
 }
