@@ -38,14 +38,14 @@ export interface Source {
 }
 
 /** On two cores, a broker's many threads would starve the single thread of a node. */
-const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1' }
+export const FEW_THREADS = { 'num.io.threads': '2', 'num.network.threads': '1' }
 
-export async function startSource(opened: Opened, random: Random): Promise<Source> {
+export async function startSource(opened: Opened, random: Random, starting = startDriver(opened)): Promise<Source> {
   const [near = 0, port = 0] = await freePorts(2)
   const skew = await opened.add(Promise.resolve(new SkewedOffsets(port, random)))
   const line = await opened.add(startLaggingLine(near, port, skew.amend))
   const [driver, { bootstrap, cluster }] = await settled([
-    startDriver(opened),
+    starting,
     startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }, { properties: FEW_THREADS }),
   ])
   const kill = async (): Promise<void> => {
@@ -83,10 +83,13 @@ export async function startDestinations(
   ]
 }
 
-async function startDriver(opened: Opened): Promise<JavaDriver> {
+/** `commands` is the folder with the Java sources of the applications. */
+export async function startDriver(
+  opened: Opened,
+  commands = fileURLToPath(new URL('.', import.meta.url)),
+): Promise<JavaDriver> {
   const state = await mkdtemp(join(tmpdir(), 'lockstep-streams-'))
   await opened.add(Promise.resolve({ close: () => rm(state, { recursive: true, force: true }) }))
-  const commands = fileURLToPath(new URL('.', import.meta.url))
   const driver = await opened.add(JavaDriver.start({ version: '4.3.1', commands }))
   await driver.call('set-property', { name: 'bank.state', value: state })
   return driver

@@ -1,0 +1,193 @@
+/**
+ * A consistency set is never worse than no set, and never consistent on a guess. Each test has its own Kafka Streams
+ * application and link in joined mode, and Java consumers judge the result of its failover.
+ */
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
+import { after, before, describe, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
+import { committedIn, Meter, POLL } from '../../support/consistency/meter.ts'
+import type { MirrorSite } from '../../support/consistency/stepped-bank.ts'
+import { eventually } from '../../support/eventually.ts'
+import { FEW_THREADS, type Source, startDriver, startSource } from '../../support/exactly-once/site.ts'
+import { startJoinedNode } from '../../support/kafka/joined-node.ts'
+import { Opened, settled } from '../../support/opened.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { lockstep } from '../../support/scenarios/command-line.ts'
+import { startKafka } from '../../support/scenarios/site.ts'
+import type { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { TransactionalProducer } from '../../support/scenarios/transactional-producer.ts'
+
+const skip = skipWithout('java')
+const opened = new Opened()
+const LOCAL_BYTES = 8 << 20
+const AT_LEAST_ONCE = { 'processing.guarantee': 'at_least_once' }
+const PLAIN_COMMIT = /group.*transaction/
+
+let source: Source
+let site: MirrorSite
+
+before(async () => {
+  if (skip) return
+  const driver = startDriver(opened, fileURLToPath(new URL('../../support/consistency', import.meta.url)))
+  const startDestination = async (): Promise<MirrorSite> => {
+    const { cluster, side } = await startKafka(opened, await driver, { brokerProperties: FEW_THREADS })
+    const properties = { 'lockstep.log.local.max.bytes': String(LOCAL_BYTES) }
+    return { side, node: await opened.add(startJoinedNode(cluster, { properties })) }
+  }
+  ;[source, site] = await settled([startSource(opened, seededRandom(1), driver), startDestination()])
+})
+after(() => opened.close())
+
+const open = (name: string, properties?: Record<string, string>): Promise<Meter> =>
+  new Meter(name, source, site).open(properties)
+
+async function failOverExactly(meter: Meter, events: number): Promise<void> {
+  const row = await meter.failOver()
+  equal(row.consistency?.is_consistent, true, JSON.stringify(row.consistency))
+  equal(await meter.audit(row), events)
+}
+
+/** The mirror of the repartition topic is empty, and Streams purges the source beyond it during a pause. */
+async function purgeDuringPause(name: string, beforeResume?: (meter: Meter) => Promise<void>): Promise<Meter> {
+  const meter = await open(name, { 'repartition.purge.interval.ms': '500' })
+  const awaitPurged = (side: TopicSide): Promise<void> =>
+    eventually(async () => {
+      const { partitions } = await side.describe(meter.repartition)
+      ok(
+        partitions.every(({ logStart, highWatermark }) => logStart > 0 && logStart === highWatermark),
+        JSON.stringify(partitions),
+      )
+    }, POLL)
+  await meter.awaitCut()
+  await awaitPurged(site.side)
+  await meter.whilePaused(async () => {
+    await meter.work(200)
+    await awaitPurged(source.side)
+    await beforeResume?.(meter)
+  })
+  return meter
+}
+
+describe('side by side', { skip, concurrency: 4 }, () => {
+  test('no alert is lost if the set lacks their topic, and a burst of them lags [exactly-once: joined]', async () => {
+    const meter = await open('burst')
+    await meter.awaitCut()
+    await meter.withhold(meter.alerts)
+    await meter.work(1000, 'alert')
+    await eventually(async () => equal((await committedIn(site.side, meter.counts)).length, 1020), POLL)
+    const row = await meter.failOver()
+    equal(await meter.audit(row), 1020)
+    equal(row.consistency?.is_consistent, false)
+    match(row.consistency.reason ?? '', /burst-alerts/)
+  })
+
+  test('a quiet application with at_least_once is not consistent, and --require-cut refuses it', async () => {
+    const meter = await open('quiet', AT_LEAST_ONCE)
+    await meter.awaitNoCut(PLAIN_COMMIT)
+    const args = ['mirror', 'failover', ...meter.topics, '--link', meter.name, '--force', '--require-cut']
+    const { status, stdout, stderr } = await lockstep(site.node, args)
+    notEqual(status, 0)
+    match((stdout + stderr).replace(/\s+/g, ' '), PLAIN_COMMIT)
+    for (const topic of meter.members) equal((await meter.link.describe(topic)).mirror_status, 'ACTIVE')
+    await meter.withhold(meter.counts)
+    await meter.work(200)
+    await meter.awaitFetched(meter.members.filter(topic => topic !== meter.counts))
+    const row = await meter.failOver()
+    equal(row.consistency?.is_consistent, false)
+    for (const code of ['CUT_NOT_USED', 'STATE_NOT_REWOUND'] as const)
+      ok(row.warning_codes?.includes(code), row.warnings.join('\n'))
+    equal(await meter.audit(row), 220)
+  })
+
+  test('the cut survives a purge beyond the empty mirror of a repartition topic [exactly-once: joined]', async () => {
+    const meter = await purgeDuringPause('purged', each => each.withhold(each.counts))
+    await meter.awaitFetched(meter.members.filter(topic => topic !== meter.counts))
+    await failOverExactly(meter, 20)
+  })
+
+  test('a set splits no transaction of another service that also writes outside it [exactly-once: joined]', async () => {
+    const meter = await open('shared')
+    const { driver, bootstrap } = source.side
+    const service = await TransactionalProducer.open(driver, { bootstrap, transactionalId: 'service' })
+    await meter.awaitCut()
+    // The cut stays before the service's transactions, as it does for a second on a healthy link.
+    await meter.withhold(meter.counts)
+    await meter.work(20)
+    const orders = Array.from({ length: 6 }, (_, index) => `${index}/order/${index}`)
+    for (const [index, order] of orders.entries()) {
+      await service.begin()
+      for (const topic of [meter.events, meter.alerts]) await service.send(topic, index % 2, [order])
+      await service.commit()
+    }
+    await service.close()
+    await meter.awaitFetched([meter.events, meter.alerts])
+    const row = await meter.failOver()
+    for (const topic of [meter.events, meter.alerts])
+      deepEqual((await committedIn(site.side, topic)).filter(value => value.includes('/order/')).sort(), orders)
+    equal(row.consistency?.is_consistent, false)
+    match(row.consistency.reason ?? '', /shared-alerts/)
+    equal(await meter.audit(row), 46)
+  })
+})
+
+describe('at other moments', { skip, concurrency: 3 }, () => {
+  test('no alert is lost if the source dies while the cut still waits for their topic', async () => {
+    const meter = await open('sudden')
+    await meter.awaitCut()
+    await meter.withhold(meter.alerts)
+    await meter.work(1000, 'alert')
+    await meter.awaitFetched(meter.members)
+    const row = await meter.failOver()
+    equal((await meter.audit(row)) + (row.consistency?.exported_records ?? 0), 1020)
+  })
+
+  test('the first alert ends the cut, and the value that the reason names restores it', async () => {
+    const meter = await open('completed')
+    await meter.awaitCut()
+    await meter.work(2, 'alert')
+    const [sets] = /\{"sets":.*\]\}/.exec(await meter.awaitNoCut(/completed-alerts/)) ?? []
+    ok(sets)
+    await meter.link.alter({ 'mirror.consistency.sets': sets })
+    await meter.awaitCut()
+    await meter.withhold(meter.alerts)
+    await meter.work(200, 'alert')
+    await meter.awaitFetched(meter.members)
+    await failOverExactly(meter, 22)
+  })
+
+  test('the cut advances over the records that Streams has purged during a pause', async () => {
+    const meter = await purgeDuringPause('resumed')
+    ok(!(await meter.awaitCut()).includes('NO_CUT'))
+    await failOverExactly(meter, 220)
+  })
+})
+
+test('a plain commit outlasts a quiet minute and a restart, until the group commits in a transaction', {
+  skip,
+}, async () => {
+  const meter = await open('downgraded')
+  const restartWith = async (properties: Record<string, string>): Promise<void> => {
+    await meter.stop()
+    await meter.start(properties)
+    await meter.work(20)
+  }
+  const assertNoCutFor = async (durationMs: number): Promise<void> => {
+    await meter.awaitNoCut(PLAIN_COMMIT)
+    const untilMs = performance.now() + durationMs
+    const states = new Set<string>()
+    await eventually(async () => {
+      states.add((await meter.status()).state)
+      ok(performance.now() > untilMs)
+    }, POLL)
+    ok(!states.has('CONSISTENT'))
+  }
+  await meter.awaitCut()
+  await restartWith(AT_LEAST_ONCE)
+  await assertNoCutFor(75_000)
+  await site.node.crash()
+  await assertNoCutFor(15_000)
+  await restartWith({})
+  await meter.awaitCut()
+  await failOverExactly(meter, 60)
+})
