@@ -2,7 +2,7 @@
  * A consistency set is never worse than no set, and never consistent on a guess. Each test has its own Kafka Streams
  * application and link in joined mode, and Java consumers judge the result of its failover.
  */
-import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
@@ -48,6 +48,26 @@ async function failOverExactly(meter: Meter, events: number): Promise<void> {
   equal(await meter.audit(row), events)
 }
 
+/** The link loses the source, and the operator tries to fail all its topics over with `--require-cut`. */
+async function assertRefused(meter: Meter, reason: RegExp): Promise<void> {
+  meter.loseSource()
+  const args = ['mirror', 'failover', ...meter.topics, '--link', meter.name, '--force', '--require-cut', '-o', 'json']
+  const { status, stdout, stderr } = await lockstep(site.node, args)
+  notEqual(status, 0)
+  match(stdout + stderr, reason)
+  for (const topic of meter.members) doesNotMatch((await meter.link.describe(topic)).mirror_status, /STOPPED/)
+}
+
+/** Consumers of the mirrors see the counts of 1,000 alerts, but the link has none of the alerts. */
+async function lagAlerts(name: string): Promise<Meter> {
+  const meter = await open(name)
+  await meter.awaitCut()
+  await meter.withhold(meter.alerts)
+  await meter.work(1000, 'alert')
+  await eventually(async () => equal((await committedIn(site.side, meter.counts)).length, 1020), POLL)
+  return meter
+}
+
 /** The mirror of the repartition topic is empty, and Streams purges the source beyond it during a pause. */
 async function purgeDuringPause(name: string, beforeResume?: (meter: Meter) => Promise<void>): Promise<Meter> {
   const meter = await open(name, { 'repartition.purge.interval.ms': '500' })
@@ -71,11 +91,7 @@ async function purgeDuringPause(name: string, beforeResume?: (meter: Meter) => P
 
 describe('side by side', { skip, concurrency: 4 }, () => {
   test('no alert is lost if the set lacks their topic, and a burst of them lags [exactly-once: joined]', async () => {
-    const meter = await open('burst')
-    await meter.awaitCut()
-    await meter.withhold(meter.alerts)
-    await meter.work(1000, 'alert')
-    await eventually(async () => equal((await committedIn(site.side, meter.counts)).length, 1020), POLL)
+    const meter = await lagAlerts('burst')
     const row = await meter.failOver()
     equal(await meter.audit(row), 1020)
     equal(row.consistency?.is_consistent, false)
@@ -85,14 +101,10 @@ describe('side by side', { skip, concurrency: 4 }, () => {
   test('a quiet application with at_least_once is not consistent, and --require-cut refuses it', async () => {
     const meter = await open('quiet', AT_LEAST_ONCE)
     await meter.awaitNoCut(PLAIN_COMMIT)
-    const args = ['mirror', 'failover', ...meter.topics, '--link', meter.name, '--force', '--require-cut']
-    const { status, stdout, stderr } = await lockstep(site.node, args)
-    notEqual(status, 0)
-    match((stdout + stderr).replace(/\s+/g, ' '), PLAIN_COMMIT)
-    for (const topic of meter.members) equal((await meter.link.describe(topic)).mirror_status, 'ACTIVE')
     await meter.withhold(meter.counts)
     await meter.work(200)
     await meter.awaitFetched(meter.members.filter(topic => topic !== meter.counts))
+    await assertRefused(meter, PLAIN_COMMIT)
     const row = await meter.failOver()
     equal(row.consistency?.is_consistent, false)
     for (const code of ['CUT_NOT_USED', 'STATE_NOT_REWOUND'] as const)
@@ -131,7 +143,7 @@ describe('side by side', { skip, concurrency: 4 }, () => {
   })
 })
 
-describe('at other moments', { skip, concurrency: 3 }, () => {
+describe('at other moments', { skip, concurrency: 4 }, () => {
   test('no alert is lost if the source dies while the cut still waits for their topic', async () => {
     const meter = await open('sudden')
     await meter.awaitCut()
@@ -142,13 +154,27 @@ describe('at other moments', { skip, concurrency: 3 }, () => {
     equal((await meter.audit(row)) + (row.consistency?.exported_records ?? 0), 1020)
   })
 
-  test('the first alert ends the cut, and the value that the reason names restores it', async () => {
+  test('no alert is lost if the operator allows the fallback only after --require-cut has refused it', async () => {
+    const meter = await lagAlerts('refused')
+    // The offsets that are synced meanwhile are beyond the missing alerts.
+    await eventually(async () => {
+      const offsets = await site.side.call<Record<string, number[]>>('admin-groups', {
+        op: 'offsets',
+        group: meter.name,
+      })
+      equal(offsets[`${meter.events}-0`]?.[0], 510)
+    }, POLL)
+    await assertRefused(meter, /refused-alerts/)
+    equal(await meter.audit(await meter.failOver()), 1020)
+  })
+
+  test('the first alert ends the cut, and the entry that the reason names restores it', async () => {
     const meter = await open('completed')
     await meter.awaitCut()
     await meter.work(2, 'alert')
-    const [sets] = /\{"sets":.*\]\}/.exec(await meter.awaitNoCut(/completed-alerts/)) ?? []
-    ok(sets)
-    await meter.link.alter({ 'mirror.consistency.sets': sets })
+    const [entry] = /\{"name":.*\]\}/.exec(await meter.awaitNoCut(/completed-alerts/)) ?? []
+    ok(entry)
+    await meter.link.alter({ 'mirror.consistency.sets': `{"sets":[${entry}]}` })
     await meter.awaitCut()
     await meter.withhold(meter.alerts)
     await meter.work(200, 'alert')

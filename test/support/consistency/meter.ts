@@ -153,10 +153,16 @@ export class Meter {
     await this.link.alter({ 'cluster.link.paused': 'false' })
   }
 
-  /** The link loses the source, and all its topics fail over. Resolves to the row of the events. */
-  async failOver(): Promise<AlterRow> {
+  loseSource(): void {
     this.#source.line.dropped.add(this.name)
-    const [rows] = await Promise.all([this.link.failOver(this.topics), this.stop()])
+  }
+
+  /** The link loses the source, and all its remaining mirrors fail over. Resolves to the row of the events. */
+  async failOver(): Promise<AlterRow> {
+    this.loseSource()
+    const mirrors = await Promise.all(this.topics.map(topic => this.link.describe(topic)))
+    const topics = mirrors.flatMap(each => (each.mirror_status === 'STOPPED' ? [] : each.mirror_topic_name))
+    const [rows] = await Promise.all([this.link.failOver(topics), this.stop()])
     return rows.find(row => row.mirror_topic_name === this.events) as AlterRow
   }
 
