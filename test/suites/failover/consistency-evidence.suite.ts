@@ -200,13 +200,7 @@ test('a plain commit outlasts a quiet minute and a restart, until the group comm
   }
   const assertNoCutFor = async (durationMs: number): Promise<void> => {
     await meter.awaitNoCut(PLAIN_COMMIT)
-    const untilMs = performance.now() + durationMs
-    const states = new Set<string>()
-    await eventually(async () => {
-      states.add((await meter.status()).state)
-      ok(performance.now() > untilMs)
-    }, POLL)
-    ok(!states.has('CONSISTENT'))
+    ok(!(await meter.statesDuring(durationMs)).includes('CONSISTENT'))
   }
   await meter.awaitCut()
   await restartWith(AT_LEAST_ONCE)
@@ -216,4 +210,57 @@ test('a plain commit outlasts a quiet minute and a restart, until the group comm
   await restartWith({})
   await meter.awaitCut()
   await failOverExactly(meter, 60)
+})
+
+describe('a backlog after a pause', { skip }, () => {
+  /** Each of the set's four topics has a copy of an event. */
+  const LARGE = 'x'.repeat(1024)
+  const FILLING_EVENTS = LOCAL_BYTES / (4 * LARGE.length)
+
+  test('the set keeps its cut after the outage that the drill states', async () => {
+    const meter = await open('sized')
+    await meter.awaitCut()
+    const sinceMs = performance.now()
+    let events = 0
+    const outageMs = await eventually(
+      async () => {
+        await meter.work(20, LARGE)
+        events += 20
+        const { outage } = await meter.status()
+        ok(outage?.max_ms)
+        return outage.max_ms
+      },
+      { intervalMs: 1000, timeoutMs: 180_000 },
+    )
+    const survived = (outageMs * events) / (performance.now() - sinceMs)
+    ok(survived > FILLING_EVENTS / 4, `the set promises room for only ${survived} events`)
+    const { stdout } = await lockstep(site.node, ['drill', '--link', meter.name, '-o', 'json'])
+    match(stdout, /survives an outage of \d/)
+    match(stdout, /can lose its cut after an outage of .*lockstep\.log\.local\.max\.bytes/)
+    // The node and this test measure the traffic over slightly different times.
+    const backlog = 2 * Math.floor((0.9 * survived) / 2)
+    await meter.whilePaused(async () => {
+      await meter.work(backlog, LARGE)
+      await meter.withhold(meter.counts)
+    })
+    // A full node would end a cut that stalls for this long.
+    ok(!(await meter.statesDuring(15_000)).includes('NO_CUT'))
+    source.line.withheld.clear()
+    ok(!(await meter.awaitCut()).includes('NO_CUT'))
+    await failOverExactly(meter, 20 + events + backlog)
+  })
+
+  test('no output is lost if the backlog exceeds the disk limit', async () => {
+    const meter = await open('undersized')
+    await meter.awaitCut()
+    await meter.whilePaused(async () => {
+      await meter.work(2 * FILLING_EVENTS, LARGE)
+      await meter.withhold(meter.counts)
+    })
+    await meter.awaitNoCut(/lockstep\.log\.local\.max\.bytes/)
+    await meter.awaitFetched(meter.members.filter(topic => topic !== meter.counts))
+    const row = await meter.failOver()
+    equal(row.consistency?.is_consistent, false)
+    equal(await meter.audit(row), 20 + 2 * FILLING_EVENTS)
+  })
 })

@@ -116,6 +116,16 @@ export class Meter {
     return [...states]
   }
 
+  async statesDuring(durationMs: number): Promise<string[]> {
+    const untilMs = performance.now() + durationMs
+    const states = new Set<string>()
+    await eventually(async () => {
+      states.add((await this.status()).state)
+      ok(performance.now() > untilMs)
+    }, POLL)
+    return [...states]
+  }
+
   /** Resolves to the whole reason. */
   awaitNoCut(reason: RegExp): Promise<string> {
     return eventually(async () => {
@@ -181,9 +191,13 @@ export class Meter {
       [this.events, this.counts, this.alerts].map(topic => committedIn(side, topic)),
     )
     const alarming = events.filter(event => event.includes('/alert/'))
-    const lost = (inputs: string[], outputs: string[]): number => inputs.filter(each => !outputs.includes(each)).length
+    const lost = (inputs: string[], outputs: Set<string>): number => inputs.filter(each => !outputs.has(each)).length
     deepEqual(
-      { consistency, lostCounts: lost(events, counts.map(eventOf)), lostAlerts: lost(alarming, alerts) },
+      {
+        consistency,
+        lostCounts: lost(events, new Set(counts.map(eventOf))),
+        lostAlerts: lost(alarming, new Set(alerts)),
+      },
       { consistency, lostCounts: 0, lostAlerts: 0 },
     )
     if (consistency?.is_consistent) {
