@@ -115,7 +115,10 @@ async function openHeldTopics(fs: NodeFileSystem, path: string): Promise<HeldTop
 }
 
 /** If the list is damaged, its exports are never deleted. */
-async function openExportFiles(fs: NodeFileSystem, settings: StorageOptions['settings']): Promise<ExportFiles> {
+export async function openExportFiles(
+  fs: NodeFileSystem,
+  settings: Pick<NodeSettings, 'dataDirectory' | 'exportDirectory'>,
+): Promise<ExportFiles> {
   const { dataDirectory, exportDirectory } = settings
   const path = `${dataDirectory}/lockstep-hidden-exports`
   const text = (await loadText(fs, path)) ?? ''
