@@ -131,6 +131,22 @@ test('a change sent to a frozen coordinator fails with 503 once another node has
   match(response.json().message, /node 1002, failed: it is no longer the coordinator/)
 })
 
+test('a change outlasts a moment in which this node knows no coordinator', async t => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  for (const [unknownMs, status] of [
+    [3000, 200],
+    [3500, 503],
+  ] as const) {
+    const { app, cluster }: Fixture = await start(t, async (_url, { signal }) => {
+      cluster.coordinator = undefined
+      t.mock.timers.tick(unknownMs)
+      signal?.throwIfAborted()
+      return Response.json({})
+    })
+    strictEqual((await app.inject(CHANGE)).statusCode, status)
+  }
+})
+
 test('without a coordinator, a request ends with a 503 that names the reason', async t => {
   const cases = [
     [undefined, /not ready for link requests: the link state is being replayed/],

@@ -31,6 +31,8 @@ function changesOwnRetention(request: FastifyRequest, engine: RestContext['engin
 const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
 
 const COORDINATOR_CHECK_MS = 500
+/** A node whose own heartbeat is late knows no coordinator for a moment. That must not end a change, which is not repeated. */
+const UNKNOWN_CHECKS_MAX = 6
 
 /**
  * How the response NOT_READY begins, in every release since 0.2.0. A node returns it before the route has done anything. Any other
@@ -110,9 +112,13 @@ interface Attempt {
 async function passOn(request: FastifyRequest, reply: FastifyReply, to: Target, gone: AbortSignal): Promise<Attempt> {
   const part = forwardedPart(request)
   const deposed = new AbortController()
+  let unknownChecks = 0
   // A coordinator that is frozen or cut off never responds, and never closes the connection.
   const watch = setInterval(() => {
-    if (to.forwarding.coordinator()?.nodeId !== to.nodeId) deposed.abort(new Error('it is no longer the coordinator'))
+    const nodeId = to.forwarding.coordinator()?.nodeId
+    unknownChecks = nodeId === undefined ? unknownChecks + 1 : 0
+    const mayWait = nodeId === undefined && part.method !== 'GET' && unknownChecks <= UNKNOWN_CHECKS_MAX
+    if (nodeId !== to.nodeId && !mayWait) deposed.abort(new Error('it is no longer the coordinator'))
   }, COORDINATOR_CHECK_MS)
   const { accept, 'last-event-id': lastEventId } = request.headers
   try {
