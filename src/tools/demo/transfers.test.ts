@@ -9,7 +9,10 @@ import { runTransfers } from './transfers.ts'
 test('a produce request is retried while the previous transaction is ending', async () => {
   const codes = [ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.NONE, ErrorCode.NONE, ErrorCode.PRODUCER_FENCED]
   const client = {
-    leader: { send: async () => ({ response: { errorCode: 0, producerId: 1n, producerEpoch: 0 } }) },
+    leader: {
+      versionFor: () => 3,
+      send: async () => ({ response: { errorCode: 0, producerId: 1n, producerEpoch: 0 } }),
+    },
     append: async () => checked('Produce', { errorCode: codes.shift() ?? -1 }),
   } as never
   const stage = { clock, random: () => 0, signal: new AbortController().signal } as never
