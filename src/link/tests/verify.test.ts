@@ -2,8 +2,10 @@
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomUuid } from '../../core/uuid.ts'
+import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import type { VerifyRequest } from '../api/verification-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 
 async function mirroring(...topics: string[]): Promise<EngineFixture> {
   const fixture = new EngineFixture()
@@ -83,6 +85,36 @@ test('a transaction that has ended at the source and is open in the mirror is a 
   partitionOf(fixture, 'orders').append(batchAt(16, 2))
   const view = await verify(fixture, requested(['orders']))
   deepEqual([view.outcome, view.topics[0]?.partitions[0]?.difference?.offset], ['DIFFERENT', 14])
+  await fixture.engine.stop()
+})
+
+test("a transaction that ends during the comparison of another node's log is no difference", async t => {
+  const fixture = await mirroring('orders')
+  const source = fixture.source.topics.get('orders')?.partitions[0]
+  ok(source)
+  source.append(batchAt(14, 1, { producerId: 7n, transactional: true }))
+  await fixture.mirrorAll()
+  // Such a log keeps the transactions from when it was opened.
+  const openedBefore = new WeakSet<FakeMirrorLog>()
+  const { refresh } = FakeMirrorLog.prototype
+  t.mock.method(FakeMirrorLog.prototype, 'refresh', function (this: FakeMirrorLog) {
+    if (openedBefore.has(this)) return refresh.call(this)
+    openedBefore.add(this)
+    const open = this.openTransactions()
+    this.openTransactions = () => open
+    const marker = buildEndMarker({
+      type: 'commit',
+      producerId: 7n,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      timestamp: 0n,
+      offset: 15,
+      leaderEpoch: 0,
+    })
+    for (const log of open.length > 0 ? [source, partitionOf(fixture, 'orders')] : []) log.append(marker)
+    return refresh.call(this)
+  })
+  deepEqual((await verify(fixture, requested(['orders']))).outcome, 'EQUAL')
   await fixture.engine.stop()
 })
 

@@ -171,7 +171,8 @@ class PartitionVerification {
     const { source, mirror } = await this.#bounds()
     // The marker may be among the offsets that are not mirrored yet.
     if (mirror.to < source.to) return undefined
-    const unended = log
+    // The log of another node or broker has the transactions that were open when it was opened.
+    const unended = (await this.#mirror.destination.openLog(this.#record().topicId, partition))
       .openTransactions()
       .find(({ firstOffset }) => Math.max(firstOffset, source.from) < stable && firstOffset >= from && firstOffset < to)
     if (!unended) return undefined
