@@ -238,9 +238,9 @@ class KafkaSourceCluster implements SourceCluster {
     return this.#bounded.run(stop => this.#transactions.idOf(producerId, stop), signal)
   }
 
-  transactionalProducers(topic: string, signal: AbortSignal): Promise<bigint[]> {
+  transactionalProducers(topic: string, signal: AbortSignal, sinceMs?: number): Promise<bigint[]> {
     return this.#bounded.run(
-      async stop => await this.#transactions.producerIds(await this.#client.describeTopic(topic, stop), stop),
+      async stop => await this.#transactions.producerIds(await this.#client.describeTopic(topic, stop), stop, sinceMs),
       signal,
     )
   }

@@ -76,3 +76,17 @@ test('the writers of a topic include ended transactions, and a producer that no 
   deepEqual(await writersOf([2n]), [['app-2'], 1, false])
   deepEqual(await writersOf([2n], loading), [['app-2'], 1, true])
 })
+
+test('the producers since a time are those that have written since then, or have an open transaction', async () => {
+  const activeProducers = [
+    { producerId: 1n, coordinatorEpoch: 0, currentTxnStartOffset: -1n, lastTimestamp: 99n },
+    { producerId: 2n, coordinatorEpoch: 0, currentTxnStartOffset: -1n, lastTimestamp: 100n },
+    { producerId: 3n, coordinatorEpoch: -1, currentTxnStartOffset: 5n, lastTimestamp: 0n },
+  ]
+  const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, errorCode: ErrorCode.NONE, activeProducers }] }]
+  const to = async () => ({ send: async () => ({ response: { topics } }) })
+  const transactions = new SourceTransactions({ brokers: [] }, { to } as unknown as Connections)
+  const topic = { name: 'orders', partitions: [{ partition: 0, leader: 0 }] } as unknown as SourceTopic
+  deepEqual(await transactions.producerIds(topic), [1n, 2n, 3n])
+  deepEqual(await transactions.producerIds(topic, undefined, 100), [2n, 3n])
+})

@@ -69,13 +69,14 @@ export class SourceTransactions {
     return { transactionalIds: [...names.values()], unnamed, error: failed ? sourceErrorOf(failed.reason) : truncated }
   }
 
-  async producerIds(topic: SourceTopic, signal?: AbortSignal): Promise<bigint[]> {
+  async producerIds(topic: SourceTopic, signal?: AbortSignal, sinceMs = Number.NEGATIVE_INFINITY): Promise<bigint[]> {
     const described = await Promise.all(
       topic.partitions.map(({ partition }) => this.#producersOf(topic, partition, signal)),
     )
     return described
       .flat()
       .filter(isTransactional)
+      .filter(({ transactionStart, lastTimestamp }) => transactionStart !== undefined || lastTimestamp >= sinceMs)
       .map(({ producerId }) => producerId)
   }
 

@@ -185,8 +185,9 @@ export class CutSearch {
     const others = this.#outside.topics.outside(set)
     // Only a late topic is worth a second attempt.
     if (!others.some(({ isLate }) => isLate || this.#knowsProducers === undefined)) return this.#knowsProducers
-    const ids = await mapAll(mirrors, ({ sourceTopic }) =>
-      this.#source.transactionalProducers(sourceTopic, signal),
+    // The source may have been a destination in client mode before, whose gap markers share one id across all topics.
+    const ids = await mapAll(mirrors, ({ sourceTopic, convertedMs, createdTimeMs }) =>
+      this.#source.transactionalProducers(sourceTopic, signal, convertedMs ?? createdTimeMs),
     ).catch(() => undefined)
     for (const id of ids?.flat() ?? []) this.#outside.noteProducer(String(id))
     return ids !== undefined

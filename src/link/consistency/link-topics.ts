@@ -52,13 +52,18 @@ export class LinkTopic {
   mirroredTo = 0
   /** The later readings, the oldest first. */
   pending: Reading[] = []
+  newest: Reading | undefined
   /** No cut waits for a late topic. The source is asked for its producers instead. */
   isLate = false
-  /** The producers of a late topic after a reading. They are undefined if the source keeps failing to describe them. */
+  /** The source's producers after a reading, for a late topic or a match. They are undefined if the source keeps failing to describe them. */
   described: { readonly after: Reading; readonly producers: ReadonlySet<bigint> | undefined } | undefined
   failingSinceMs: number | undefined
   /** The producers in the mirror's logs. Index = partition. */
   readonly producers: (readonly bigint[])[] = []
+  /** True once one of those has had the id of a set's producer. The source is then asked for its producers too. */
+  hasMatch = false
+  /** Those that are not the source's. A restored log also has producers of this cluster, which issues the same ids. */
+  foreign: ReadonlySet<bigint> = new Set()
   /** The offsets below which the mirror's logs have no open transaction. Index = partition. */
   readonly stableEnds: number[] = []
 
@@ -178,10 +183,8 @@ export class LinkTopics {
       const topic = this.#topics.get(name) ?? new LinkTopic(name)
       const record = records.get(name)
       topic.record = record && (!read || isSameTopicId(read.topicId, record.sourceTopicId)) ? record : undefined
-      topic.pending = [
-        ...topic.pending.slice(0, PENDING_MAX),
-        { number: begun.number, atMs: this.#clockMs, ends: read?.ends },
-      ]
+      topic.newest = { number: begun.number, atMs: this.#clockMs, ends: read?.ends }
+      topic.pending = [...topic.pending.slice(0, PENDING_MAX), topic.newest]
       this.#compare(topic)
       const waitMs = record && !isFollowing(record) ? 1 : LATE_MS
       topic.isLate ||= this.#clockMs - (topic.pending[0]?.atMs ?? Infinity) >= waitMs
@@ -193,7 +196,7 @@ export class LinkTopics {
     this.#pauseMs = listingPauseMs(Math.max(partitions, this.#listed))
     this.last = begun
     await this.#describe(
-      topics.filter(({ isLate }) => isLate),
+      topics.filter(({ isLate, hasMatch }) => isLate || hasMatch),
       query,
     )
   }
@@ -230,15 +233,22 @@ export class LinkTopics {
 
   async #describe(topics: readonly LinkTopic[], { source, signal: stop }: Query): Promise<void> {
     if (topics.length === 0) return
-    const readings = new Map(topics.map(topic => [topic, topic.pending.at(-1)]))
+    const readings = new Map(topics.map(topic => [topic, topic.newest]))
     const found = new Map<LinkTopic, ReadonlySet<bigint>>()
     const describeAll = (signal: AbortSignal) =>
       Promise.allSettled(
         topics.map(async topic => {
           const { producers, after } = topic.described ?? {}
           const ends = readings.get(topic)?.ends
-          if (producers && ends && isDeepStrictEqual(ends, after?.ends)) found.set(topic, producers)
-          else if (ends) found.set(topic, new Set(await source.transactionalProducers(topic.name, signal)))
+          if (!ends) return
+          const mirrored = topic.producers.flat()
+          const isKnown =
+            producers &&
+            isDeepStrictEqual(ends, after?.ends) &&
+            mirrored.every(id => producers.has(id) || topic.foreign.has(id))
+          const atSource = isKnown ? producers : new Set(await source.transactionalProducers(topic.name, signal))
+          topic.foreign = new Set(mirrored.filter(id => !atSource.has(id)))
+          found.set(topic, atSource)
         }),
       )
     await withDeadline(this.#parts.clock, this.#timeoutMs, describeAll, stop).catch(() => {})

@@ -38,8 +38,11 @@ export class OutsideOutput {
 
   /** Describes the writes of the set's producers outside the set, with the remedy. */
   outsideWrite(set: ConsistencySet, sets: readonly ConsistencySet[]): string | undefined {
-    const writes = this.topics.outside(set).flatMap(({ name, producers, described }) => {
-      const [producer] = [...producers, described?.producers].flatMap(ids => this.#producerAmong(ids) ?? [])
+    const writes = this.topics.outside(set).flatMap(topic => {
+      const { name, producers, described, foreign } = topic
+      const matches = [...producers, described?.producers].flatMap(ids => this.#producersAmong(ids))
+      topic.hasMatch ||= matches.length > 0
+      const producer = matches.find(id => !foreign.has(id))
       return producer === undefined ? [] : { name, producer }
     })
     if (!writes[0]) return undefined
@@ -103,11 +106,11 @@ export class OutsideOutput {
     }
   }
 
-  #producerAmong(ids: Iterable<bigint> | undefined): bigint | undefined {
-    if (!ids || this.#unrelated.has(ids)) return undefined
-    for (const id of ids) if (this.#producers.has(String(id))) return id
-    this.#unrelated.add(ids)
-    return undefined
+  #producersAmong(ids: Iterable<bigint> | undefined): bigint[] {
+    if (!ids || this.#unrelated.has(ids)) return []
+    const matches = [...ids].filter(id => this.#producers.has(String(id)))
+    if (matches.length === 0) this.#unrelated.add(ids)
+    return matches
   }
 }
 

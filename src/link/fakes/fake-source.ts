@@ -84,6 +84,8 @@ export class FakeSource implements SourceClusterFactory {
   unreachable: { readonly failure: SourceFailure; readonly message: string } | undefined
   /** Set: DescribeProducers fails with it for every partition. */
   producersError: SourceError | undefined
+  /** By topic: the source has no producer state of the batches below this offset, as if client mode had copied them. */
+  readonly producersFrom = new Map<string, number>()
   missingApis: readonly string[] = []
   /** Bytes per second that the last connection was told to keep to. */
   rateLimit: number | undefined
@@ -263,7 +265,7 @@ export class FakeSource implements SourceClusterFactory {
         const batches = this.topics.get(topic)?.partitions.flatMap(({ batches }) => batches) ?? []
         return batches
           .map(bytes => readBatchHeader(bytes, 0))
-          .filter(isTransactional)
+          .filter(header => isTransactional(header) && header.baseOffset >= (this.producersFrom.get(topic) ?? 0))
           .map(({ producerId }) => producerId)
       },
       transactionalWriters: async topic => {

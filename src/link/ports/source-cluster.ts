@@ -112,8 +112,8 @@ export interface SourceCluster extends SourceGroups {
   /** The open transactions in these partitions. A source may not support or permit the request. */
   openTransactions(topic: string, partitions: readonly number[], signal?: AbortSignal): Promise<DescribedTransactions>
   transactionalWriters(topic: string, signal?: AbortSignal): Promise<TransactionalWriters>
-  /** The ids of those writers. Rejects unless every partition is described. */
-  transactionalProducers(topic: string, signal: AbortSignal): Promise<bigint[]>
+  /** The ids of those writers. Rejects unless every partition is described. With `sinceMs`, it omits those that have been idle since before then. */
+  transactionalProducers(topic: string, signal: AbortSignal, sinceMs?: number): Promise<bigint[]>
   /** Undefined if no coordinator lists the producer, as without DESCRIBE on its transactional id. */
   transactionalIdOf(producerId: bigint, signal?: AbortSignal): Promise<string | undefined>
   describeAcls(signal?: AbortSignal): Promise<ClusterAcls>

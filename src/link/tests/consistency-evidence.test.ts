@@ -331,3 +331,15 @@ test('a failover warns of the topics of another set whose cut has stalled', asyn
   const [row] = await fixture.failOver({}, [...ALL, 'pages'])
   match(textsOf(row?.warnings).join(), /before its cut: pages, alerts\. If the groups/)
 })
+
+test("another cluster's producer with the same id is no write outside the set, and hides none", async t => {
+  const fixture = await withAlerts(t)
+  transact(fixture, [ALERTS])
+  fixture.source.producersFrom.set('alerts', 2)
+  transact(fixture, [INVOICES])
+  await fixture.pass(10)
+  equal(fixture.set.state, 'CONSISTENT')
+  fixture.writer.write(ALERTS, 1, { id: 30, epoch: 1 })
+  await fixture.pass(3)
+  match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
+})
