@@ -82,6 +82,8 @@ export class SetTracker {
   /** When the cut last advanced, or had no chance to. */
   #chance = { sinceMs: 0, hasSource: false }
   #releaseReason: string | undefined
+  /** Why the set was last unfit, until a search finds a cut. An outage of the source does not end such a cause. */
+  #unfitReason: string | undefined
   /** The highest log end offset that each partition has reported. */
   readonly #logEnds = new Map<Uuid, number[]>()
 
@@ -94,9 +96,10 @@ export class SetTracker {
   /** Why a failover finds no cut. By then, `reason` usually names only the outage of the source. */
   get absence(): string {
     const cause = this.#releaseReason
-    if (cause === this.reason) return cause
+    const obstacle = this.#unfitReason === cause ? this.reason : (this.#unfitReason ?? this.reason)
+    if (cause === obstacle) return cause
     const lack = cause === undefined ? 'it has no stored cut' : `it lost its last cut because ${cause}`
-    return `${lack}. It has no new one because ${this.reason}`
+    return `${lack}. It has no new one because ${obstacle}`
   }
 
   /** Rejects only if the link state cannot be written. */
@@ -105,7 +108,10 @@ export class SetTracker {
     const stored = desired.cut(members.linkId, members.set.name)
     const hasChanged = stored ? !covers(stored, members) : !isDeepStrictEqual(members.set, this.#set ?? members.set)
     this.#set = members.set
-    if (hasChanged) this.outside.forgetProducers()
+    if (hasChanged) {
+      this.outside.forgetProducers()
+      this.#unfitReason = undefined
+    }
     if (members.problem !== undefined) return await this.#release(members, members.problem)
     if (stored && hasChanged) return await this.#release(members, 'the members of the set have changed')
     // New members may be the remedy.
@@ -118,6 +124,7 @@ export class SetTracker {
       if (error instanceof SetUnfit) {
         const atMs = clock.monotonicMs()
         const untilMs = Math.max(this.#unfit?.untilMs ?? 0, atMs + (error.isOfBacklog ? 2 * RETRY_MS : QUIET_MS))
+        this.#unfitReason = error.message
         this.#unfit = { reason: error.message, atMs, untilMs, of: recordOf(members, 'holding') }
         return await this.#release(members, error.message)
       }
@@ -180,6 +187,7 @@ export class SetTracker {
     const caughtUp = stored && !found && this.outside.afterCatchUp(members.set, stored)
     if (caughtUp) await replaceCut(this.#parts, stored, { before: stored, next: caughtUp })
     if (!found?.timeMs || this.#unfit || outsideWrite !== undefined) return
+    this.#unfitReason = undefined
     if (stored) {
       // A search forgets no offset, so only its first cut can lack one.
       if (!this.#checkedSearches.has(search)) assertKeepsOffsets(members, stored, found)

@@ -343,3 +343,14 @@ test("another cluster's producer with the same id is no write outside the set, a
   await fixture.pass(3)
   match(fixture.set.reason ?? '', /producer 30 also writes alerts/)
 })
+
+test('the loss of the source does not hide why a set has had no cut', async t => {
+  const fixture = await withAlerts(t)
+  fixture.writer.write(offsetsPlace('billing'), [{ ...ORDERS, group: 'billing', offset: 10 }])
+  await fixture.pass(3)
+  await restart(fixture)
+  await fixture.pass(3)
+  fixture.source.failure = { failure: 'tcp', message: 'no connection' }
+  await fixture.pass(30)
+  match((await fixture.failOver())[0]?.consistency?.reason ?? '', /commits offsets outside transactions/)
+})
