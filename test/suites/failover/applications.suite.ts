@@ -71,6 +71,8 @@ const DESTINATIONS: Readonly<Record<string, (site: Opened) => Promise<Destinatio
   },
   async standalone(site) {
     const node = await site.add(LockstepNode.start({ properties: BROKER_PROPERTIES }))
+    // The source has these grants from the move before, and a cutover refuses to lock their principal out.
+    await grant(node, sideOf(node), NODE_PERMISSIONS)
     return { side: sideOf(node), node }
   },
 }

@@ -40,7 +40,11 @@ export function securityOf(user: User): Record<string, string> {
 }
 
 /** Resolves when every broker has applied the ACLs. */
-export async function grant(cluster: KafkaCluster, admin: TopicSide, acls: readonly Acl[]): Promise<void> {
+export async function grant(
+  cluster: Pick<KafkaCluster, 'bootstrap'>,
+  admin: TopicSide,
+  acls: readonly Acl[],
+): Promise<void> {
   const outcomes = await admin.call<object>('admin-security', { op: 'create-acls', acls })
   deepStrictEqual(new Set(Object.values(outcomes)), new Set(['ok']))
   await areInForce(acls, cluster.bootstrap.split(','), authOf('admin'))

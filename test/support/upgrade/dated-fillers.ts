@@ -7,6 +7,7 @@ import { assertHoldsExactly, readCommitted } from '../client-mode/committed-reco
 import { DAY_MS, HISTORY_START, searchHistory, writeHistory } from '../client-mode/late-history.ts'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
+import { lockstep } from '../scenarios/command-line.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
 import { verifyMirrors } from '../scenarios/verification.ts'
@@ -15,6 +16,8 @@ const WAIT = { intervalMs: 300 }
 const OWN_RETENTION = { 'topic.config.sync.include': 'segment.ms' }
 const LONG = { 'retention.ms': String(30 * DAY_MS) }
 const SHORT = { 'retention.ms': String(3 * DAY_MS) }
+/** It differs from the mirrors' own values, which would otherwise count as copies of it. */
+const OF_SOURCE = { 'retention.ms': String(4 * DAY_MS) }
 /** The link `archive` does not sync retention, and `following` does so until after the upgrade. */
 const MIRRORS = {
   'old-active': { link: 'archive', configs: LONG },
@@ -48,7 +51,7 @@ export class DatedFillers {
     await MirrorLink.create(node, 'following', { bootstrap })
     for (const topic of TOPICS) {
       // The source deletes nothing, because its only segment has recent records.
-      await there.createTopic(topic, { configs: SHORT })
+      await there.createTopic(topic, { configs: OF_SOURCE })
       fillers.#times.set(topic, await writeHistory(there, topic))
       await linkOf(node, topic).mirror(topic, MIRRORS[topic].configs)
     }
@@ -98,6 +101,14 @@ export class DatedFillers {
     const { there, here } = this.#sides
     const topic = 'old-shortened'
     await linkOf(node, topic).alter(OWN_RETENTION)
+    const { status, stderr } = await lockstep(node, [
+      'mirror',
+      'update',
+      topic,
+      '--config',
+      `retention.ms=${SHORT['retention.ms']}`,
+    ])
+    strictEqual(status, 0, stderr)
     const start = await eventually(async () => {
       const [logStart] = await rangeOf(here, topic)
       // Over 10,000 records have expired. Only whole batches are deleted, and one holds up to 5,000.
