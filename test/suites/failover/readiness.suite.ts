@@ -176,7 +176,7 @@ test('the report names the transactional ids of ended transactions, or says that
   await reports(/^transactions INFO sink: The transactional ids of 1 producer\(s\) are unknown/m)
 })
 
-test('a reverse is refused while a late commit would rewind a group', { skip }, async () => {
+test('a late commit at the old primary does not rewind a group at the next reverse', { skip }, async () => {
   const [east, west] = destinations
   ok(east && west)
   const sideOf = ({ node }: ModeDestination, remote: ModeDestination) =>
@@ -200,9 +200,6 @@ test('a reverse is refused while a late commit would rewind a group', { skip }, 
   ] as const) {
     await commit(to.side, 'books', { 'ledger-0': late })
     await commit(from.side, 'books', { 'ledger-0': current })
-    const [row] = await MirrorLink.of(to.node, 'twin').tryAlter('reverse-and-start-mirror', ['ledger'])
-    match(row?.error_message ?? '', new RegExp(`"books" would be rewound from ${current} to ${late}`))
-    await to.node.rest.call('POST', '/links/twin/groups/books:adopt')
     await cli(to.node, reverse, 0)
     for (const { side } of [from, to]) strictEqual(await offsetAt(side, 'books', 'ledger-0'), current)
   }
