@@ -3,6 +3,7 @@
  * cannot be used.
  */
 import { equal, match, rejects, throws } from 'node:assert/strict'
+import { createCipheriv, hash } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -182,4 +183,19 @@ test('no version or suite is enabled unless it is listed', async () => {
   const older = await load({ 'ssl.cipher.suites': 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384' }, { key: false })
   equal(older.options.maxVersion, 'TLSv1.2')
   equal((await load({ 'ssl.enabled.protocols': 'TLSv1.1,TLSv1.3' }, { key: false })).options.minVersion, 'TLSv1.3')
+})
+
+test('a wrong password is named even if it leaves a valid padding', async () => {
+  const vector = Buffer.alloc(16)
+  const secret = hash('md5', Buffer.concat([Buffer.from('hunter2'), vector.subarray(0, 8)]), 'buffer')
+  const cipher = createCipheriv('aes-128-cbc', secret, vector)
+  const body = Buffer.concat([cipher.update('what another password would decrypt'), cipher.final()]).toString('base64')
+  const headers = `Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,${vector.toString('hex')}`
+  const label = 'EC PRIVATE KEY'
+  const properties = {
+    'ssl.keystore.certificate.chain': makeAuthority().host.certificate,
+    'ssl.keystore.key': `-----BEGIN ${label}-----\n${headers}\n\n${body}\n-----END ${label}-----\n`,
+    'ssl.key.password': 'hunter2',
+  }
+  await rejects(load(properties), /password is wrong/)
 })

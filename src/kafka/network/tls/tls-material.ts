@@ -103,8 +103,19 @@ function pemIdentity(blocks: readonly PemBlock[], password: string | undefined, 
   const chain = blocks.filter(isCertificate)
   if (keys.length !== 1) throw new TlsMaterialError(`${name} must hold one private key as PEM, not ${keys.length}`)
   if (chain.length === 0) throw new TlsMaterialError(`${name}: there is no certificate for the key`)
+  for (const { text } of keys) if (/BEGIN ENCRYPTED|Proc-Type:/.test(text)) assertDecrypts(text, password, name)
   const key = keys.map(({ text }) => ({ pem: text, ...(password === undefined ? {} : { passphrase: password }) }))
   return { key, cert: chain.map(({ text }) => text).join('') }
+}
+
+/** One wrong password in 256 leaves a valid padding. OpenSSL then reports an unsupported key, not a bad password. */
+function assertDecrypts(key: string, password: string | undefined, name: string): void {
+  try {
+    createPrivateKey({ key, passphrase: password ?? '' })
+  } catch (cause) {
+    const causes = 'the password is wrong or missing, or the key is damaged or has an unsupported cipher'
+    throw new TlsMaterialError(`${name} cannot be decrypted: ${causes}. Check ssl.key.password`, { cause })
+  }
 }
 
 function jksIdentity(
@@ -232,8 +243,6 @@ function ciphersOf(property: PropertyLookup): SecureContextOptions {
 /** OpenSSL's words for the usual mistakes. */
 function explained(error: unknown): string {
   const text = messageOf(error)
-  if (/mac verify failure|bad decrypt|bad password|maybe wrong password|interrupted or cancelled/i.test(text))
-    return `the password is wrong or missing (${text})`
   if (/key values mismatch/i.test(text)) return `the certificate does not match the key (${text})`
   return text
 }
