@@ -219,6 +219,10 @@ export const RUN_NODES: readonly CommandRow[] = [
         flags: '--overwrite-newer-values',
         text: 'write to a compacted topic, where old values then replace newer ones',
       },
+      {
+        flags: '--skip-transactions',
+        text: 'leave out the records of transactions, which the application of a consistency set repeats',
+      },
       { flags: '--repeat-uncertain', text: 'also write records that an interrupted run may have written' },
       DRY_RUN,
     ],

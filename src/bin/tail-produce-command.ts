@@ -14,6 +14,7 @@ interface Options extends ClusterOptions {
   readonly topic?: string
   readonly overwriteNewerValues?: boolean
   readonly repeatUncertain?: boolean
+  readonly skipTransactions?: boolean
   readonly dryRun?: boolean
 }
 
@@ -38,7 +39,13 @@ export const produceTails: CommandAction<Options> = async (context, args, option
   for (const path of new Map(paths.map(given => [resolve(given), given])).values()) files.push(await openExport(path))
   // Within one export, history precedes the stranded records. The names of later exports sort after earlier ones.
   files.sort((a, b) => resolve(a.path).localeCompare(resolve(b.path), 'en', { numeric: true }))
-  const choices = { topic, dryRun, overwritesNewerValues: overwriteNewerValues, repeatsUncertain: repeatUncertain }
+  const choices = {
+    topic,
+    dryRun,
+    overwritesNewerValues: overwriteNewerValues,
+    repeatsUncertain: repeatUncertain,
+    skipsTransactions: options.skipTransactions,
+  }
   const { results, warnings } = await withCluster(options, cluster =>
     context.terminal.interruptible(signal =>
       produceExports(cluster, files, { ...choices, signal }).catch(error => {

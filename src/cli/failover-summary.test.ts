@@ -280,7 +280,7 @@ test('a failover names every export, and prints one unbroken command for the inp
   for (const args of [FAILOVER, report, [...report, '--details']]) {
     const { out } = await lockstep(engine, args, undefined, 80)
     deepStrictEqual(out.match(/lockstep tail produce.*/g), [
-      `lockstep tail produce /exports/orders-2030-01-31T10-00-00-000Z '${file}' --bootstrap-server HOST:PORT`,
+      `lockstep tail produce /exports/orders-2030-01-31T10-00-00-000Z '${file}' --skip-transactions --bootstrap-server HOST:PORT`,
     ])
     const text = out.replace(/\s+/g, ' ')
     match(text, /exports of node 1003 are unknown.* copy them from nodes 1001, 1002/)

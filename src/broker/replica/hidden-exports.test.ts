@@ -86,7 +86,7 @@ test('an export is listed while it has records beyond the cut, unless the replic
     const exports = restart(replicaWith(6, batches, more))
     await exports.discardRefetched()
     deepEqual(exports.of(randomUuid(), 1), [])
-    return exports.of(ZERO_UUID, 2)?.map(({ isPlain }) => isPlain)
+    return exports.of(ZERO_UUID, 2)?.map(({ mayHavePlainRecords }) => mayHavePlainRecords)
   }
   const producer = { producerId: 7n, producerEpoch: 0 }
   const records = [1n, 1n].map(timestamp => ({ timestamp, key: null, value: null }))
@@ -100,6 +100,7 @@ test('an export is listed while it has records beyond the cut, unless the replic
     leaderEpoch: 0,
   })
   deepEqual(await listed(HIDDEN, { log: { logStartOffset: 6 } }), [true])
-  deepEqual([await listed([inTransaction, batchAt(6)]), await listed([marker])], [[false], []])
+  deepEqual([await listed([inTransaction, batchAt(6)]), await listed([marker])], [[true], []])
+  deepEqual(await listed([inTransaction, marker]), [false])
   deepEqual(await listed(HIDDEN, { mayDropHidden: true }), undefined)
 })

@@ -21,7 +21,7 @@ export interface HiddenExport extends ExportedTail {
   readonly endOffset: number
   /** Of the offsets and CRCs of its batches. */
   readonly digest: string
-  /** `transactions` if any record belongs to one. It is `unknown` for an export of release 0.5.0. */
+  /** `plain` if any record belongs to no transaction. It is `unknown` for an export of release 0.5.0. */
   readonly content: (typeof exportContents)[number]
 }
 
@@ -76,8 +76,7 @@ export class HiddenExports {
       const hash = createHash('sha256')
       let content: HiddenExport['content'] = 'markers'
       const note = (header: BatchHeader): void => {
-        if (!isControl(header) && content !== 'transactions')
-          content = isTransactional(header) ? 'transactions' : 'plain'
+        if (!isControl(header) && content !== 'plain') content = isTransactional(header) ? 'transactions' : 'plain'
       }
       await files.write(tail, rangeIn(log, tail, hash, note))
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
@@ -95,7 +94,7 @@ export class HiddenExports {
     if (replicas.some(each => each?.mayDropHidden && each.log.logEndOffset > each.highWatermark)) return null
     return [...this.#pending]
       .filter(tail => tail.topicId === topicId && tail.content !== 'markers')
-      .map(tail => ({ ...tail, path: files.pathOf(tail), isPlain: tail.content === 'plain' }))
+      .map(tail => ({ ...tail, path: files.pathOf(tail), mayHavePlainRecords: tail.content !== 'transactions' }))
   }
 
   /** Offsets prove nothing: the source may have deleted the records, or replaced them in an unclean election. */

@@ -24,6 +24,6 @@ export interface TailExports {
 export interface FormerExport extends ExportedTail {
   readonly endOffset: number
   readonly path: string
-  /** True if no record belongs to a transaction. */
-  readonly isPlain: boolean
+  /** False if every record is known to belong to a transaction. */
+  readonly mayHavePlainRecords: boolean
 }

@@ -6,33 +6,39 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { CutExports } from '../api/consistency-api.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { ORDERS, SetFixture } from '../fakes/set-fixture.ts'
+import { INVOICES, ORDERS, SetFixture } from '../fakes/set-fixture.ts'
 import { OtherNodes } from '../mirror/other-nodes.ts'
 import { findExports } from './cut-exports.ts'
 
-test('only an input without transactions is written back, and the stored report has the same exports', async () => {
-  for (const isRepartition of [false, true]) {
+test('a topic is written back if it has records without a transaction, and the stored report agrees', async () => {
+  for (const [place, hasPlain] of [
+    [ORDERS, true],
+    [ORDERS, false],
+    [INVOICES, true],
+    [INVOICES, false],
+  ] as const) {
     const fixture = await SetFixture.start()
-    await fixture.engine.alterMirrors('west', 'pause', { selection: { names: ['invoices'] }, validateOnly: false })
-    fixture.work(5)
-    if (isRepartition) fixture.writer.write(ORDERS, 1, { id: 7, epoch: 2 })
+    const stalled = place === ORDERS ? INVOICES : ORDERS
+    await fixture.engine.alterMirrors('west', 'pause', { selection: { names: [stalled.topic] }, validateOnly: false })
+    for (const each of [place, stalled]) fixture.writer.write(each, 1, { id: 7, epoch: 1 })
+    if (hasPlain) fixture.writer.write(place, 5)
     await fixture.pass(2)
     const exportsIn = (rows: readonly AlterMirrorRow[]) =>
-      rows.find(row => row.mirrorTopicName === 'orders')?.consistency?.exports
+      rows.find(row => row.mirrorTopicName === place.topic)?.consistency?.exports
     const exports = exportsIn(await fixture.failOver())
-    deepEqual([exports?.paths.length, exports?.canWriteBack], [1, !isRepartition])
+    deepEqual([exports?.paths.length, exports?.canWriteBack], [1, hasPlain])
     await fixture.start()
     deepEqual(exportsIn(fixture.engine.describeFailover('west').rows), exports)
     await fixture.engine.stop()
   }
 })
 
-const FILE = { partition: 0, baseOffset: 10, endOffset: 15, timeMs: 200, path: 'file', isPlain: true }
+const FILE = { partition: 0, baseOffset: 10, endOffset: 15, timeMs: 200, path: 'file', mayHavePlainRecords: true }
 
 /** The cut is at offset 10. Node 1 coordinates, node 2 has the file, node 3 hangs, and node 4 is down. */
 async function exportsWith(
   change: Partial<FormerExport>,
-  { logStartOffset = 0, isRead = true, fallsBack = false } = {},
+  { logStartOffset = 0, fallsBack = false } = {},
 ): Promise<CutExports> {
   const clock = new ManualClock()
   const engine = (node: number) => ({
@@ -42,7 +48,6 @@ async function exportsWith(
   const destination = { formerLeaders: { nodeId: 1, nodeIds: () => [1, 2, 3, 4], exportsOf: () => [] } }
   const record = { topicId: ZERO_UUID, convertedMs: 100 }
   const ending = {
-    cut: { topics: [{}, record], groups: [{ offsets: [{ topic: isRead ? 1 : 0 }] }] },
     logs: [{ end: 10, log: { state: () => ({ logStartOffset, logEndOffset: 10 }) } }],
     exportDirectory: 'directory',
   }
@@ -66,6 +71,5 @@ test('the files of former leaders are named, and a node that does not respond is
 test('no export is written back that could repeat a record', async () => {
   equal((await exportsWith({ baseOffset: 5 })).canWriteBack, true)
   equal((await exportsWith({ baseOffset: 5 }, { logStartOffset: 10 })).canWriteBack, false)
-  equal((await exportsWith({ isPlain: false })).canWriteBack, false)
-  equal((await exportsWith({}, { isRead: false })).canWriteBack, false)
+  equal((await exportsWith({ mayHavePlainRecords: false })).canWriteBack, false)
 })

@@ -2,19 +2,17 @@
 
 import { mapAll } from '../../core/async/bounded-work.ts'
 import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
-import { isControl, isTransactional } from '../../kafka/protocol/batches/batch-header.ts'
+import { isTransactional } from '../../kafka/protocol/batches/batch-header.ts'
 import type { CutExports } from '../api/consistency-api.ts'
 import { tailFrom } from '../mirror/partition/divergent-tail.ts'
-import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { LogAtCut } from './cut-decision.ts'
 
 type Parts = Pick<EngineParts, 'destination' | 'nodes'>
 
-/** A topic that ends at this cut. Its logs still have their hidden records. */
+/** A topic that ends at a cut. Its logs still have their hidden records. */
 interface Ending {
-  readonly cut: CutRecord
   /** Index = partition. */
   readonly logs: readonly LogAtCut[]
   /** The link coordinator's own export. */
@@ -46,27 +44,20 @@ export async function findExports(
   return {
     paths,
     unknownNodes: responses.flatMap(({ nodeId, files }) => (files ? [] : nodeId)),
-    canWriteBack: paths.length > 0 && ending !== undefined && (await hasOnlyInputs(record, ending, former)),
+    canWriteBack: paths.length > 0 && ending !== undefined && (await hasRecordsToWriteBack(ending, former)),
   }
 }
 
 /**
- * The application writes only in transactions, also to the repartition topics that it reads, and it produces those
- * records again. Another producer's transaction would be split, because its records below the cut are in no export.
+ * The application repeats only its transactions. Any other record is an input, or output that a committed transaction
+ * may follow. Another producer's transaction would be split, because its records below the cut are in no export.
  */
-async function hasOnlyInputs(
-  record: MirrorRecord,
-  { cut, logs }: Ending,
-  former: readonly FormerExport[],
-): Promise<boolean> {
-  const isRead = cut.groups.some(({ offsets }) =>
-    offsets.some(({ topic }) => cut.topics[topic]?.topicId === record.topicId),
-  )
-  if (!isRead || former.some(file => !file.isPlain || wouldRepeat(file, logs[file.partition]))) return false
+async function hasRecordsToWriteBack({ logs }: Ending, former: readonly FormerExport[]): Promise<boolean> {
+  if (former.some(file => wouldRepeat(file, logs[file.partition]))) return false
+  if (former.some(file => file.mayHavePlainRecords)) return true
   for (const { log, end } of logs)
-    for await (const { headers } of tailFrom(log, end))
-      if (headers.some(header => isTransactional(header) && !isControl(header))) return false
-  return true
+    for await (const { headers } of tailFrom(log, end)) if (!headers.every(isTransactional)) return true
+  return false
 }
 
 /** `lockstep tail produce` skips the records below the cut only if it finds the last of them in the partition. */

@@ -66,7 +66,7 @@ export async function dropBeyondCut(parts: EndingParts, id: MirrorId): Promise<v
       timeMs: cut.timeMs ?? 0,
     })
     const exportDirectory = exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : undefined
-    const exports = await findExports(parts, record, { cut, logs, exportDirectory })
+    const exports = await findExports(parts, record, { logs, exportDirectory })
     await noteEnding(parts, id, cut, { exportedRecords, exportDirectory, exports })
   }
   await mapAll(beyond, ({ partition, end }) => parts.admin().handOver.dropHidden(record.topicId, partition, end))

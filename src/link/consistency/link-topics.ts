@@ -10,12 +10,13 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { PartitionEnd, TopicEnds } from '../../core/vocabulary/cluster-metadata.ts'
 import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
 import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
-import type { SourceCluster } from '../ports/index.ts'
+import type { OpenTransaction, SourceCluster } from '../ports/index.ts'
 import { isEstablished, isFollowing } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { replicatedEnd } from '../tasks/groups/plan-group.ts'
+import { findIdle, isAmong, ROUND_AGE_MS_MIN } from '../tasks/recovery/idle-transactions.ts'
 import { MirroredOffsets, type ReportOf, stableEnd } from '../tasks/recovery/mirrored-offsets.ts'
 import { isDeleted } from '../tasks/recovery/source-ends.ts'
 import { type SelectedTopics, UNLISTED_NAME } from '../tasks/recovery/unmirrored-topics.ts'
@@ -64,8 +65,10 @@ export class LinkTopic {
   hasMatch = false
   /** Those that are not the source's. A restored log also has producers of this cluster, which issues the same ids. */
   foreign: ReadonlySet<bigint> = new Set()
-  /** The offsets below which the mirror's logs have no open transaction. Index = partition. */
-  readonly stableEnds: number[] = []
+  /** The offset below which each log of the mirror has no open transaction, and the open ones. Index = partition. */
+  readonly logs: { readonly stableEnd: number; readonly open: readonly OpenTransaction[] }[] = []
+  /** The newest reading at which none of the mirror's open transactions was being committed. */
+  idleAt = 0
 
   constructor(name: string) {
     this.name = name
@@ -79,8 +82,6 @@ export class LinkTopic {
 
 /** How long a cut waits for a topic outside its set. */
 export const LATE_MS = 10_000
-/** Kafka acknowledges a commit before it writes the markers. A transaction that stays open longer was not being committed. */
-const MARKER_MS = 3000
 const READ_MS = 5000
 const PENDING_MAX = 24
 
@@ -195,10 +196,12 @@ export class LinkTopics {
     const partitions = found.values().reduce((sum, read) => sum + (read?.ends.length ?? 0), 0)
     this.#pauseMs = listingPauseMs(Math.max(partitions, this.#listed))
     this.last = begun
-    await this.#describe(
-      topics.filter(({ isLate, hasMatch }) => isLate || hasMatch),
-      query,
-    )
+    const doubtful = topics.filter(({ isLate, hasMatch }) => isLate || hasMatch)
+    const waiting = topics.filter(({ pending }) => pending.length > 1)
+    await Promise.allSettled([
+      this.#describe(doubtful, query),
+      ...waiting.map(topic => this.#passIdleTransactions(topic, query)),
+    ])
   }
 
   /** Also reads the topics that auto-create selects. A deleted topic has no entry, and an unread one has no value. */
@@ -233,13 +236,12 @@ export class LinkTopics {
 
   async #describe(topics: readonly LinkTopic[], { source, signal: stop }: Query): Promise<void> {
     if (topics.length === 0) return
-    const readings = new Map(topics.map(topic => [topic, topic.newest]))
     const found = new Map<LinkTopic, ReadonlySet<bigint>>()
     const describeAll = (signal: AbortSignal) =>
       Promise.allSettled(
         topics.map(async topic => {
           const { producers, after } = topic.described ?? {}
-          const ends = readings.get(topic)?.ends
+          const ends = topic.newest?.ends
           if (!ends) return
           const mirrored = topic.producers.flat()
           const isKnown =
@@ -252,8 +254,8 @@ export class LinkTopics {
         }),
       )
     await withDeadline(this.#parts.clock, this.#timeoutMs, describeAll, stop).catch(() => {})
-    for (const [topic, after] of readings) {
-      const producers = found.get(topic)
+    for (const topic of topics) {
+      const [after, producers] = [topic.newest, found.get(topic)]
       topic.failingSinceMs = producers ? undefined : (topic.failingSinceMs ?? this.#clockMs)
       // A source that is just being lost fails too, and its last checked cut must then stay.
       if (after && this.#clockMs - (topic.failingSinceMs ?? -Infinity) >= LATE_MS)
@@ -270,22 +272,48 @@ export class LinkTopics {
     this.#compare(topic)
   }
 
+  /** Kafka acknowledges a commit before it writes the markers, so only the source knows that a transaction has no output of a cut. */
+  async #passIdleTransactions(topic: LinkTopic, query: Query): Promise<void> {
+    const fetched = topic.pending.filter(reading => this.#hasFetched(topic, reading))
+    const olderThan = (ageMs: number): Reading | undefined =>
+      fetched.findLast(({ atMs }) => this.#clockMs - atMs >= ageMs)
+    const logs = [...topic.logs]
+    const unstable = (reading: Reading | undefined): number[] =>
+      reading?.ends?.flatMap(({ offset }, partition) =>
+        offset > (logs[partition]?.stableEnd ?? offset) ? partition : [],
+      ) ?? []
+    const partitions = unstable(olderThan(ROUND_AGE_MS_MIN))
+    if (partitions.length === 0) return
+    const find = (signal: AbortSignal) => findIdle(topic.name, partitions, { ...query, signal })
+    const { transactions, ageMsMin } = await withDeadline(this.#parts.clock, this.#timeoutMs, find, query.signal)
+    const reading = olderThan(ageMsMin)
+    const isIdle = (partition: number): boolean => {
+      const idle = transactions.filter(each => each.partition === partition)
+      const open =
+        logs[partition]?.open.filter(({ firstOffset }) => firstOffset < (reading?.ends?.[partition]?.offset ?? 0)) ?? []
+      return open.length > 0 && open.every(({ producerId, firstOffset }) => isAmong(idle, producerId, firstOffset))
+    }
+    if (reading && unstable(reading).every(isIdle)) topic.idleAt = reading.number
+  }
+
+  #hasFetched({ record }: LinkTopic, { ends }: Reading): boolean {
+    if (!ends) return false
+    return record ? this.#mirrored.contains(record, ends) : ends.every(({ offset }) => offset === 0)
+  }
+
   #compare(topic: LinkTopic): void {
-    const { record, pending } = topic
-    const fetched = pending.findLast(({ ends }) =>
-      record && ends ? this.#mirrored.contains(record, ends) : ends?.every(({ offset }) => offset === 0),
-    )
+    const { pending, logs, idleAt } = topic
+    const fetched = pending.findLast(reading => this.#hasFetched(topic, reading))
     if (!fetched) return
     const isStable = ({ offset }: PartitionEnd, partition: number): boolean =>
-      offset <= (topic.stableEnds[partition] ?? offset)
+      offset <= (logs[partition]?.stableEnd ?? offset)
     const reached = pending.findLast(
-      ({ number, atMs, ends }) =>
-        number <= fetched.number && (fetched.atMs - atMs >= MARKER_MS || ends?.every(isStable)),
+      ({ number, ends }) => number <= fetched.number && (number <= idleAt || ends?.every(isStable)),
     )
     if (!reached) return
     topic.mirroredTo = reached.number
     topic.pending = pending.slice(pending.indexOf(reached) + 1)
-    topic.isLate &&= this.#clockMs - fetched.atMs >= LATE_MS / 2
+    topic.isLate &&= this.#clockMs - reached.atMs >= LATE_MS / 2
     if (!topic.isLate) topic.failingSinceMs = undefined
   }
 
@@ -294,18 +322,15 @@ export class LinkTopics {
     const own = destination.replication ? undefined : await destination.openNodeLog(record.topicId, partition)
     const log = own ?? (await destination.openLog(record.topicId, partition))
     const state = log.state()
-    const { producers = [], stableEnds = [] } = this.#topics.get(record.sourceTopic) ?? {}
+    const { producers = [], logs = [] } = this.#topics.get(record.sourceTopic) ?? {}
     producers[partition] = log.producerIds?.() ?? []
     // Two sets would otherwise wait for each other's cuts.
-    if (state.visibleEnd !== undefined) {
-      stableEnds[partition] = state.logEndOffset
-      return state.logEndOffset
-    }
-    const end = replicatedEnd(state)
+    const isHeld = state.visibleEnd !== undefined
+    const end = isHeld ? state.logEndOffset : replicatedEnd(state)
     if (end < wanted) return 0
-    const stable = stableEnd(log)
+    const found = isHeld ? { stableEnd: end, open: [] } : { stableEnd: stableEnd(log), open: log.openTransactions() }
     await own?.flush()
-    stableEnds[partition] = stable
+    logs[partition] = found
     return end
   }
 }

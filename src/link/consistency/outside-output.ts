@@ -136,6 +136,7 @@ export function lagProblem({ others }: CutRecord, unprotected: readonly string[]
   if (atRisk.length === 0) return undefined
   return (
     `the destination lacks records of ${listed(atRisk)}, which the set's application may have written without a transaction. ` +
-    'Let these topics catch up. If they are mirrors that it never writes, you can fail over the topics of the set on their own'
+    'Let these topics catch up. A transaction that stays open in them counts as lag if it hangs, or if the link lacks DESCRIBE on its transactional id. ' +
+    'If they are mirrors that it never writes, you can fail over the topics of the set on their own'
   )
 }

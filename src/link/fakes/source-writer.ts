@@ -79,7 +79,9 @@ export class SourceWriter {
       const offsets = groups.get(commit.group) ?? new Map()
       groups.set(commit.group, offsets.set(placeOf(commit), { offset: commit.offset, metadata: '' }))
     }
-    log.openSince = this.#open.find(open => open.log === log)?.first
+    const oldest = this.#open.find(open => open.log === log)
+    log.openSince = oldest?.first
+    if (oldest) log.transaction = { ...log.transaction, producerId: BigInt(oldest.producerId) }
     const pending = Map.groupBy(
       this.#open.flatMap(({ commits }) => commits),
       ({ group }) => group,

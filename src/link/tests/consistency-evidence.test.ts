@@ -100,6 +100,7 @@ test('a new coordinator finds unfetched output of a producer that has gone quiet
 
 test("another application's open transaction delays the cut by seconds only", async t => {
   const fixture = await withAlerts(t)
+  fixture.writer.log(ALERTS).transaction = { state: 'Ongoing' }
   fixture.writer.write(ALERTS, 2, { id: 30, epoch: 0 })
   fixture.work(5)
   await fixture.pass(6)
@@ -115,6 +116,17 @@ for (const hasMarker of [false, true])
     await fixture.pass(2)
     deepEqual(await outcomeOf(fixture), [true, hasMarker ? 15 : 10])
   })
+
+for (const state of ['PrepareCommit', undefined])
+  for (const seconds of [6, 30])
+    test(`output whose marker is ${seconds} s late is repeated (state: ${state})`, async t => {
+      const fixture = await withAlerts(t)
+      fixture.writer.log(ALERTS).transaction = { state }
+      fixture.writer.write(ALERTS, 5, { id: 30, epoch: 0 })
+      fixture.work(5)
+      await fixture.pass(seconds)
+      deepEqual(await outcomeOf(fixture), [seconds < 10, 10])
+    })
 
 test('a set that fails over without a lagging mirror keeps its cut, and names its groups', async t => {
   const fixture = await withAlerts(t)
@@ -328,7 +340,8 @@ test('a failover warns of the topics of another set whose cut has stalled', asyn
   await fixture.pass(20)
   raiseAlerts(fixture, { inTransaction: false })
   await fixture.pass(6)
-  const [row] = await fixture.failOver({}, [...ALL, 'pages'])
+  const [row, , ofAlerts] = await fixture.failOver({}, [...ALL, 'pages'])
+  deepEqual([ofAlerts?.consistency?.exportedRecords, ofAlerts?.consistency?.exports?.canWriteBack], [5, true])
   match(textsOf(row?.warnings).join(), /before its cut: pages, alerts\. If the groups/)
 })
 

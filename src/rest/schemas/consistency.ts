@@ -47,7 +47,7 @@ export const FailoverConsistencyData = Type.Object({
       paths: Type.Array(Type.Object({ node_id: nullable(Type.Integer()), path: Type.String() })),
       /** The nodes whose exports are unknown. */
       unknown_nodes: Type.Array(Type.Integer()),
-      /** True if the exports have only inputs of the set, which `lockstep tail produce` writes back exactly once. */
+      /** True if the exports have records without a transaction, which `lockstep tail produce --skip-transactions` writes back exactly once. */
       can_write_back: Type.Boolean(),
     }),
   ),

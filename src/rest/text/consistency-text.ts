@@ -120,7 +120,7 @@ function writeBackOf(set: string, topics: readonly FailoverConsistencyData[]): W
       : `run on ${nodes.length > 0 ? nodesText(nodes) : 'the node'}`
   return {
     text: `To write the exported inputs of "${set}" to this cluster, ${how}:`,
-    command: `lockstep tail produce ${inputs.map(({ path }) => shellWord(path)).join(' ')} --bootstrap-server HOST:PORT`,
+    command: `lockstep tail produce ${inputs.map(({ path }) => shellWord(path)).join(' ')} --skip-transactions --bootstrap-server HOST:PORT`,
   }
 }
 

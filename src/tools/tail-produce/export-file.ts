@@ -23,6 +23,7 @@ export interface ExportFile {
 /** A record with its origin header. The offset is that of the export. */
 export interface OutgoingRecord extends RawRecord {
   readonly compression: Compression
+  readonly isTransactional: boolean
   readonly digest: string
 }
 

@@ -11,6 +11,7 @@ import { mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
 export interface ProduceOptions extends TargetOptions {
   readonly dryRun: boolean
   readonly repeatsUncertain: boolean
+  readonly skipsTransactions?: boolean | undefined
   /** Ends the run between two batches. */
   readonly signal: AbortSignal
 }
@@ -134,6 +135,7 @@ class Run {
       const states = await journal.statesOf(target, group[0]?.offset ?? 0, group.at(-1)?.offset ?? 0)
       const missing: OutgoingRecord[] = []
       for (const record of group) {
+        if (record.isTransactional && this.#options.skipsTransactions) continue
         const state = isMirrored?.(record.offset) ? 'written' : states.get(record.digest)
         if (state === undefined) missing.push(record)
         else if (state === 'written') result.present++

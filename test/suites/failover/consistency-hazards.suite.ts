@@ -256,7 +256,7 @@ test('joined: a purge overtakes an empty log of a new leader, and the printed co
   await Promise.all([awaitEnd(purged, 10), awaitEnd(inputs, 23)])
   const [outcome] = setOutcomes((await bank.failOverAt(2)) as never, 0)
   const args = outcome?.writeBack?.command.replace('HOST:PORT', cluster.bootstrap).split(' ').slice(1) ?? []
-  const paths = args.slice(2, -2)
+  const paths = args.slice(2, -3)
   ok(paths.length >= 2 && paths.every(path => path.includes(inputs)), JSON.stringify(outcome))
   await promisify(execFile)(process.execPath, ['src/bin/lockstep.ts', ...args])
   deepStrictEqual((await valuesIn(site.side, inputs, 'read_committed'))?.slice(19), ['19', 'a', 'b', 'c'])

@@ -116,6 +116,13 @@ export function tailProduceTests(siteOf: () => TailSite): void {
     return counts
   }
 
+  test('--skip-transactions writes only the other records', async () => {
+    await siteOf().createTopic('mixed')
+    const path = await exported('mixed', batch(5, ['a'], of(7n)), batch(6, ['b']), marker(7, 7n, 'commit'))
+    deepStrictEqual(await countsOf(path, '--skip-transactions'), [[1, 0, 0]])
+    deepStrictEqual(await valuesIn('mixed'), ['b'])
+  })
+
   test('committed records arrive whole with their origin, and a second run writes nothing', async () => {
     const site = siteOf()
     await site.createTopic('whole')

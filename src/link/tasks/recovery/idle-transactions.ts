@@ -28,7 +28,7 @@ interface Query {
 }
 
 /** Most transactions end sooner, and need no request. */
-const ROUND_AGE_MS_MIN = 1000
+export const ROUND_AGE_MS_MIN = 1000
 const PERIOD_MS = 10_000
 /**
  * The link may not see a transaction's state, and a hanging one has none. A commit writes its markers within this time,
@@ -36,6 +36,30 @@ const PERIOD_MS = 10_000
  */
 const COMMIT_MS_MAX = 60_000
 const READ_BYTES = 1 << 20
+
+/** The source's open transactions that were not being committed `ageMsMin` ago, or at any time before that. */
+export async function findIdle(
+  topic: string,
+  partitions: readonly number[],
+  { source, signal }: Query,
+): Promise<{ readonly transactions: readonly SourceTransaction[]; readonly ageMsMin: number }> {
+  const read = async (): Promise<readonly SourceTransaction[]> =>
+    (await source.openTransactions(topic, partitions, signal)).transactions
+  const first = (await read()).filter(({ state = 'Ongoing' }) => state === 'Ongoing')
+  // The state may have been that of the producer's next transaction, unless this one is still open afterwards.
+  const second = first.length > 0 ? await read() : []
+  const transactions = first.filter(one =>
+    second.some(
+      ({ partition, producerId, startOffset }) =>
+        partition === one.partition && producerId === one.producerId && startOffset === one.startOffset,
+    ),
+  )
+  return { transactions, ageMsMin: first.every(({ state }) => state !== undefined) ? ROUND_AGE_MS_MIN : COMMIT_MS_MAX }
+}
+
+/** True if the producer's record at this offset belongs to one of a partition's transactions. */
+export const isAmong = (transactions: readonly SourceTransaction[], producerId: bigint, offset: number): boolean =>
+  transactions.some(open => open.producerId === producerId && open.startOffset <= offset)
 
 export class IdleTransactions {
   readonly #mirrored: MirroredOffsets
@@ -60,20 +84,11 @@ export class IdleTransactions {
     const partitions = newest && this.#mirrored.lacking(record, newest.ends)
     if (!partitions?.length || nowMs - (this.#checkedMs.get(record) ?? 0) < PERIOD_MS) return undefined
     this.#checkedMs.set(record, nowMs)
-    const read = async () =>
-      (await query.source.openTransactions(record.sourceTopic, partitions, query.signal)).transactions
-    const first = (await read()).filter(({ state = 'Ongoing' }) => state === 'Ongoing')
-    const round = first.every(({ state }) => state !== undefined) ? newest : olderThan(COMMIT_MS_MAX)
+    const found = await findIdle(record.sourceTopic, partitions, query)
+    const round = olderThan(found.ageMsMin)
     const lacking = round && this.#mirrored.lacking(record, round.ends)
-    if (!round || !lacking?.every(partition => first.some(open => open.partition === partition))) return undefined
-    // The state may have been that of the producer's next transaction, unless this one is still open afterwards.
-    const second = await read()
-    const idle = first.filter(one =>
-      second.some(
-        ({ partition, producerId, startOffset }) =>
-          partition === one.partition && producerId === one.producerId && startOffset === one.startOffset,
-      ),
-    )
+    const idle = found.transactions
+    if (!round || !lacking?.every(partition => idle.some(open => open.partition === partition))) return undefined
     const results = await mapAll(lacking, partition => {
       const transactions = idle.filter(open => open.partition === partition)
       return this.#lacksOnly(record, { partition, end: round.ends[partition]?.offset ?? 0, transactions }, query)
@@ -87,10 +102,10 @@ export class IdleTransactions {
     { partition, end, transactions }: { partition: number; end: number; transactions: readonly SourceTransaction[] },
     { source, signal }: Query,
   ): Promise<boolean> {
-    const isIdle = (producerId: bigint, offset: number): boolean =>
-      transactions.some(open => open.producerId === producerId && open.startOffset <= offset)
     const { offset, open } = await this.#mirrored.durableEnd(record, partition)
-    if (!open.every(({ producerId, firstOffset }) => firstOffset >= end || isIdle(producerId, firstOffset)))
+    if (
+      !open.every(({ producerId, firstOffset }) => firstOffset >= end || isAmong(transactions, producerId, firstOffset))
+    )
       return false
     if (offset >= end) return true
     if (!transactions.some(({ startOffset }) => startOffset <= offset)) return false
@@ -102,7 +117,8 @@ export class IdleTransactions {
     const read = (offset: number): Promise<Buffer> =>
       source.readBatches(record.sourceTopic, partition, { offset, maxBytes: READ_BYTES, signal })
     for await (const { header } of scanBatches({ from: scan.next, to: end, read, emptyRead: 'no-more-batches' })) {
-      if (!isTransactional(header) || isControl(header) || !isIdle(header.producerId, header.baseOffset)) return false
+      if (!isTransactional(header) || isControl(header) || !isAmong(transactions, header.producerId, header.baseOffset))
+        return false
       scan.next = header.lastOffset + 1
     }
     return scan.next >= end
