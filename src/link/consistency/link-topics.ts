@@ -10,13 +10,13 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { PartitionEnd, TopicEnds } from '../../core/vocabulary/cluster-metadata.ts'
 import { type ConsistencySet, selectsTopic, setsOf } from '../config/consistency-configs.ts'
 import { isSameTopicId } from '../mirror/partition/topic-identity.ts'
-import type { OpenTransaction, SourceCluster } from '../ports/index.ts'
+import type { OpenTransaction, ReadableLog, SourceCluster } from '../ports/index.ts'
 import { isEstablished, isFollowing } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { replicatedEnd } from '../tasks/groups/plan-group.ts'
-import { findIdle, isAmong, ROUND_AGE_MS_MIN } from '../tasks/recovery/idle-transactions.ts'
+import { findIdle, ROUND_AGE_MS_MIN } from '../tasks/recovery/idle-transactions.ts'
 import { MirroredOffsets, type ReportOf, stableEnd } from '../tasks/recovery/mirrored-offsets.ts'
 import { isDeleted } from '../tasks/recovery/source-ends.ts'
 import { type SelectedTopics, UNLISTED_NAME } from '../tasks/recovery/unmirrored-topics.ts'
@@ -42,6 +42,36 @@ interface Reading {
   readonly atMs: number
   /** Undefined if they could not be read. */
   readonly ends: readonly PartitionEnd[] | undefined
+  /** The transactions that were open at these ends, and not being committed. The keys are those of `idleKey`. */
+  readonly idle: Set<string>
+}
+
+const idleKey = (partition: number, producerId: bigint): string => `${partition} ${producerId}`
+
+/** The transactions that were open when a log ended at `end`. */
+interface OpenAt {
+  readonly end: number
+  readonly open: readonly OpenTransaction[]
+}
+
+interface LogTransactions {
+  /** No transaction is open below it. */
+  readonly stableEnd: number
+  /** A marker that only the leader has may be lost, so the open transactions count only at a replicated end. */
+  readonly replicated?: OpenAt | undefined
+  /** It replaces `replicated` once the followers have reached its end. */
+  readonly next?: OpenAt
+}
+
+function transactionsIn(log: ReadableLog, before: LogTransactions | undefined): LogTransactions {
+  const state = log.state()
+  const now = { end: state.logEndOffset, open: log.openTransactions() }
+  const known = [before?.replicated, before?.next, now].filter(each => each !== undefined)
+  return {
+    stableEnd: stableEnd(log),
+    replicated: known.findLast(({ end }) => end <= replicatedEnd(state)),
+    next: known.find(({ end }) => end > replicatedEnd(state) && end <= now.end) ?? now,
+  }
 }
 
 /** A source topic that the link mirrors or selects. */
@@ -65,10 +95,8 @@ export class LinkTopic {
   hasMatch = false
   /** Those that are not the source's. A restored log also has producers of this cluster, which issues the same ids. */
   foreign: ReadonlySet<bigint> = new Set()
-  /** The offset below which each log of the mirror has no open transaction, and the open ones. Index = partition. */
-  readonly logs: { readonly stableEnd: number; readonly open: readonly OpenTransaction[] }[] = []
-  /** The newest reading at which none of the mirror's open transactions was being committed. */
-  idleAt = 0
+  /** Index = partition. */
+  readonly logs: LogTransactions[] = []
 
   constructor(name: string) {
     this.name = name
@@ -184,7 +212,7 @@ export class LinkTopics {
       const topic = this.#topics.get(name) ?? new LinkTopic(name)
       const record = records.get(name)
       topic.record = record && (!read || isSameTopicId(read.topicId, record.sourceTopicId)) ? record : undefined
-      topic.newest = { number: begun.number, atMs: this.#clockMs, ends: read?.ends }
+      topic.newest = { number: begun.number, atMs: this.#clockMs, ends: read?.ends, idle: new Set() }
       topic.pending = [...topic.pending.slice(0, PENDING_MAX), topic.newest]
       this.#compare(topic)
       const waitMs = record && !isFollowing(record) ? 1 : LATE_MS
@@ -274,26 +302,18 @@ export class LinkTopics {
 
   /** Kafka acknowledges a commit before it writes the markers, so only the source knows that a transaction has no output of a cut. */
   async #passIdleTransactions(topic: LinkTopic, query: Query): Promise<void> {
-    const fetched = topic.pending.filter(reading => this.#hasFetched(topic, reading))
-    const olderThan = (ageMs: number): Reading | undefined =>
-      fetched.findLast(({ atMs }) => this.#clockMs - atMs >= ageMs)
-    const logs = [...topic.logs]
-    const unstable = (reading: Reading | undefined): number[] =>
-      reading?.ends?.flatMap(({ offset }, partition) =>
-        offset > (logs[partition]?.stableEnd ?? offset) ? partition : [],
-      ) ?? []
-    const partitions = unstable(olderThan(ROUND_AGE_MS_MIN))
+    const olderThan = (ageMs: number): Reading[] => topic.pending.filter(({ atMs }) => this.#clockMs - atMs >= ageMs)
+    const fetched = olderThan(ROUND_AGE_MS_MIN).findLast(reading => this.#hasFetched(topic, reading))
+    const partitions = (fetched?.ends ?? []).flatMap(({ offset }, partition) =>
+      offset > (topic.logs[partition]?.stableEnd ?? offset) ? partition : [],
+    )
     if (partitions.length === 0) return
     const find = (signal: AbortSignal) => findIdle(topic.name, partitions, { ...query, signal })
     const { transactions, ageMsMin } = await withDeadline(this.#parts.clock, this.#timeoutMs, find, query.signal)
-    const reading = olderThan(ageMsMin)
-    const isIdle = (partition: number): boolean => {
-      const idle = transactions.filter(each => each.partition === partition)
-      const open =
-        logs[partition]?.open.filter(({ firstOffset }) => firstOffset < (reading?.ends?.[partition]?.offset ?? 0)) ?? []
-      return open.length > 0 && open.every(({ producerId, firstOffset }) => isAmong(idle, producerId, firstOffset))
-    }
-    if (reading && unstable(reading).every(isIdle)) topic.idleAt = reading.number
+    // Each transaction counts on its own. Among many producers, one has always just ended its transaction.
+    for (const { partition, producerId, startOffset, state } of transactions)
+      for (const { ends, idle } of olderThan(state === undefined ? ageMsMin : ROUND_AGE_MS_MIN))
+        if (startOffset < (ends?.[partition]?.offset ?? 0)) idle.add(idleKey(partition, producerId))
   }
 
   #hasFetched({ record }: LinkTopic, { ends }: Reading): boolean {
@@ -302,14 +322,18 @@ export class LinkTopics {
   }
 
   #compare(topic: LinkTopic): void {
-    const { pending, logs, idleAt } = topic
+    const { pending, logs } = topic
     const fetched = pending.findLast(reading => this.#hasFetched(topic, reading))
     if (!fetched) return
-    const isStable = ({ offset }: PartitionEnd, partition: number): boolean =>
-      offset <= (logs[partition]?.stableEnd ?? offset)
-    const reached = pending.findLast(
-      ({ number, ends }) => number <= fetched.number && (number <= idleAt || ends?.every(isStable)),
-    )
+    const hasMarkers = ({ ends, idle }: Reading): boolean | undefined =>
+      ends?.every(({ offset }, partition) => {
+        const log = logs[partition]
+        if (!log || offset <= log.stableEnd) return true
+        if (!log.replicated || offset > log.replicated.end) return false
+        const open = log.replicated.open.filter(({ firstOffset }) => firstOffset < offset)
+        return open.length > 0 && open.every(({ producerId }) => idle.has(idleKey(partition, producerId)))
+      })
+    const reached = pending.findLast(reading => reading.number <= fetched.number && hasMarkers(reading))
     if (!reached) return
     topic.mirroredTo = reached.number
     topic.pending = pending.slice(pending.indexOf(reached) + 1)
@@ -328,7 +352,7 @@ export class LinkTopics {
     const isHeld = state.visibleEnd !== undefined
     const end = isHeld ? state.logEndOffset : replicatedEnd(state)
     if (end < wanted) return 0
-    const found = isHeld ? { stableEnd: end, open: [] } : { stableEnd: stableEnd(log), open: log.openTransactions() }
+    const found = isHeld ? { stableEnd: end } : transactionsIn(log, logs[partition])
     await own?.flush()
     logs[partition] = found
     return end

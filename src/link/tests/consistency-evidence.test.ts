@@ -1,9 +1,10 @@
 /** A set is consistent only on evidence, and what its definition lacks is protected as it would be without the set. */
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
+import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { INVOICES, ORDERS, SetFixture, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
 
@@ -367,3 +368,52 @@ test('the loss of the source does not hide why a set has had no cut', async t =>
   await fixture.pass(30)
   match((await fixture.failOver())[0]?.consistency?.reason ?? '', /commits offsets outside transactions/)
 })
+
+for (const hidesShortOnes of [false, true])
+  test(`long transactions of many other producers, which end in turn, cause no lag (short ones without a state: ${hidesShortOnes})`, async t => {
+    const fixture = await withAlerts(t)
+    const { source, writer, clock } = fixture
+    const producers = 80
+    source.addTopic('ledger', producers + 1)
+    await fixture.mirror('ledger')
+    const renew = (partition: number, epoch: number, state: string | undefined): void => {
+      const [place, producer] = [
+        { topic: 'ledger', partition },
+        { id: 100 + partition, epoch },
+      ]
+      writer.log(place).transaction = { state }
+      if (epoch > 0) writer.mark(place, 'commit', producer)
+      writer.write(place, 1, producer)
+    }
+    for (let step = 0; step < 3 * producers; step++) {
+      await source.deliver()
+      renew(step % producers, Math.floor(step / producers), 'Ongoing')
+      if (hidesShortOnes && step % 12 === 0) renew(producers, step / 12, undefined)
+      await clock.advance(250)
+      ok(fixture.set.state === 'CONSISTENT' && (fixture.set.cutAgeMs ?? 0) < 6000, JSON.stringify(fixture.set))
+    }
+  })
+
+for (const isReplicated of [false, true])
+  test(`a marker behind an ongoing transaction counts only once it is replicated (replicated: ${isReplicated})`, async t => {
+    const fixture = await withAlerts(t)
+    const { writer } = fixture
+    const { state } = FakeMirrorLog.prototype
+    // Only the log of the alerts reaches this offset. Its followers lack the marker, or just the newest record.
+    const marker = 2000
+    t.mock.method(FakeMirrorLog.prototype, 'state', function (this: FakeMirrorLog) {
+      const found = state.call(this)
+      if (found.logEndOffset <= marker) return found
+      return { ...found, highWatermark: isReplicated ? found.logEndOffset - 1 : marker }
+    })
+    writer.log(ALERTS).transaction = { state: 'Ongoing' }
+    for (const id of [30, 31]) writer.write(ALERTS, marker / 2, { id, epoch: 0 })
+    fixture.work(5)
+    await fixture.clock.advance(2000)
+    writer.mark(ALERTS, 'commit', { id: 31, epoch: 1 })
+    for (let second = 0; second < 6; second++) {
+      await fixture.pass(1)
+      writer.write(ALERTS, 1, { id: 30, epoch: 0 })
+    }
+    equal(fixture.ends('visibleEnd')[0], isReplicated ? 15 : 10)
+  })

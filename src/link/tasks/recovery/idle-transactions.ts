@@ -58,7 +58,7 @@ export async function findIdle(
 }
 
 /** True if the producer's record at this offset belongs to one of a partition's transactions. */
-export const isAmong = (transactions: readonly SourceTransaction[], producerId: bigint, offset: number): boolean =>
+const isAmong = (transactions: readonly SourceTransaction[], producerId: bigint, offset: number): boolean =>
   transactions.some(open => open.producerId === producerId && open.startOffset <= offset)
 
 export class IdleTransactions {
