@@ -63,7 +63,11 @@ const folder = await mkdtemp(join(tmpdir(), 'lockstep-bench-profile-'))
 try {
   const site = await LiveSite.start(opened, { ...FEW_THREADS, ...(!values.java && SOURCE_PROPERTIES) })
   const env = values.profile ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } : {}
-  const [node] = await Promise.all([site.startNode(mode, env), site.createTopics(INSIDE), site.createTopics(OUTSIDE)])
+  const [node] = await Promise.all([
+    site.startNode(mode, { env }),
+    site.createTopics(INSIDE),
+    site.createTopics(OUTSIDE),
+  ])
   const copier = site.copierOf(mode, node)
   await useSet(site, node, false)
   await awaitTopics(copier.leader, INSIDE)
@@ -145,7 +149,7 @@ async function useSet(site: LiveSite, node: LockstepNode, hasSet: boolean): Prom
     'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
     'mirror.consistency.sets': hasSet ? SETS : '',
   }
-  await site.link(node, LINK, { prefixes: [INSIDE.prefix, OUTSIDE.prefix], isDistant: true, configs })
+  await site.link(node, LINK, { prefixes: [INSIDE.prefix, OUTSIDE.prefix], line: 'distant', configs })
   await eventually(async () => {
     const set = await describeSet(node)
     strictEqual(set?.state, hasSet ? 'CONSISTENT' : undefined, set?.reason ?? 'the set has not changed')

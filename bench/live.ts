@@ -1,42 +1,55 @@
 /**
  * The CPU time and the latency of live traffic: small batches over many partitions, beside an untuned MirrorMaker 2.
  *
- * `npm run bench -- live [CASE...] [--mode client|standalone|joined] [--rate N] [--quiet PARTITIONS] [--runs N]
- * [--seconds N] [--no-mirror-maker] [--profile]`
+ * `npm run bench -- live [CASE...] [--mode client|standalone|joined] [--traffic records|batches|lz4] [--rate N]
+ * [--quiet PARTITIONS] [--runs N] [--seconds N] [--no-mirror-maker] [--no-floor] [--root CHECKOUT] [--profile]`
  *
- * The cases are `plain`, `lz4`, `distant`, `peak` and `quiet`. `--mode`, `--rate` and `--quiet` are repeatable.
+ * The cases are `distant` and `tls`, which are the default, and `near`, `peak` and `quiet`. `--mode`, `--traffic` and
+ * `--quiet` are repeatable. Without `--root`, the node runs from the installed package.
  */
 import { ok } from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { startProcess } from '../test/support/child-process.ts'
+import { freePorts } from '../test/support/free-port.ts'
+import { peakWhile } from '../test/support/hostile/node-memory.ts'
+import { installedPackage } from '../test/support/installed-package.ts'
 import type { LockstepNode } from '../test/support/lockstep-process.ts'
 import { Opened } from '../test/support/opened.ts'
+import type { ManyPartitionsPlan } from '../test/support/scenarios/many-partitions.ts'
+import { allocationsAt } from './live/allocations.ts'
 import { compilerSecondsOf, preferCompilers } from './live/compilers.ts'
+import { SINGLE_RECORDS, type Traffic } from './live/live-load.ts'
 import { awaitTopics, type Copier, LiveSite, MODES, type Mode, type Sample } from './live/live-site.ts'
+import type { LineName } from './live/live-source.ts'
 import { type Stretch, topSelfTimes } from './mirror/profile.ts'
 
-const WORKLOADS = {
-  plain: { codec: 'none', isDistant: false, rates: ['200', '2000', '20000'] },
-  lz4: { codec: 'lz4', isDistant: false, rates: ['2000'] },
-  distant: { codec: 'none', isDistant: true, rates: ['2000'] },
+const TRAFFIC: Readonly<Record<string, Traffic & { readonly rate: number }>> = {
+  records: { ...SINGLE_RECORDS, rate: 2000 },
+  batches: { codec: 'none', recordBytes: 1000, batchRecords: 16, rate: 8000 },
+  lz4: { ...SINGLE_RECORDS, codec: 'lz4', rate: 2000 },
 }
-const CASES = [...Object.keys(WORKLOADS), 'peak', 'quiet']
+const LINES: readonly LineName[] = ['distant', 'tls', 'near']
+const CASES = [...LINES, 'peak', 'quiet']
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   allowNegative: true,
   options: {
     mode: { type: 'string', multiple: true, default: [...MODES] },
-    rate: { type: 'string', multiple: true },
+    traffic: { type: 'string', multiple: true, default: ['records', 'batches'] },
+    rate: { type: 'string' },
+    root: { type: 'string' },
+    floor: { type: 'boolean', default: true },
     quiet: { type: 'string', multiple: true, default: ['3000', '10000'] },
     runs: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '10' },
+    seconds: { type: 'string', default: '20' },
     'mirror-maker': { type: 'boolean', default: true },
     profile: { type: 'boolean', default: false },
   },
 })
-const cases = positionals.length > 0 ? positionals : CASES
+const cases = positionals.length > 0 ? positionals : ['distant', 'tls']
 // A joined node stays registered as a broker, so that mode comes last.
 const modes = MODES.filter(mode => values.mode.includes(mode))
 ok(
@@ -44,7 +57,12 @@ ok(
   `the cases are ${CASES.join(', ')}`,
 )
 ok(modes.length === values.mode.length, `the modes are ${MODES.join(', ')}`)
-const workloads = Object.entries(WORKLOADS).filter(([name]) => cases.includes(name))
+const lines = LINES.filter(line => cases.includes(line))
+const workloads = Object.entries(TRAFFIC).flatMap(([name, traffic]) =>
+  values.traffic.includes(name) ? { ...traffic, name, rate: Number(values.rate ?? traffic.rate) } : [],
+)
+ok(workloads.length === values.traffic.length, `the kinds of traffic are ${Object.keys(TRAFFIC).join(', ')}`)
+type Workload = (typeof workloads)[number]
 const [runs, seconds] = [Number(values.runs), Number(values.seconds)]
 const SPREAD = { topics: 50, partitions: 10 }
 const WARM_UP_RATE = 5000
@@ -52,6 +70,7 @@ const WARM_UP_RATE = 5000
 const LEVEL_SHARE = 0.07
 /** The share of a core that all JVMs together may still spend on compiling when copiers are compared. */
 const COMPILING_SHARE_MAX = 0.12
+const WARM_UP_SECONDS = 10
 const SETTLE_SECONDS = 4
 const PEAK_RATE_MIN = 30_000
 const PEAK_RATE_STEP = 15_000
@@ -59,13 +78,16 @@ const SUSTAINED_SHARE = 0.95
 const BUSY_RATE = 100
 const PROFILE_ROWS = 20
 
+const root = values.root === undefined ? (await installedPackage()).root : resolve(values.root)
+const [inspectorPort = 0] = await freePorts(1)
 const opened = new Opened()
 const ofMirrorMaker = new Map<string, Sample[]>()
 const stretches = new Map<string, Stretch>()
 try {
   const site = await LiveSite.start(opened)
   console.log(`Medians and ranges of ${runs} runs of ${seconds} s. CPU time is a percentage of one core.`)
-  if (values['mirror-maker']) await measureMirrorMaker(site)
+  for (const line of values['mirror-maker'] ? lines : []) await measureMirrorMaker(site, line)
+  for (const line of values.floor ? lines : []) await measureFloor(site, line)
   for (const mode of cases.some(name => name !== 'quiet') ? modes : []) await withNode(site, mode, measureWorkloads)
   for (const mode of cases.includes('quiet') ? modes : []) {
     if (mode !== 'standalone') await site.replaceDestination()
@@ -75,28 +97,65 @@ try {
   await opened.close()
 }
 
-async function measureMirrorMaker(site: LiveSite): Promise<void> {
-  for (const [name, workload] of workloads) {
-    const plan = { ...SPREAD, prefix: `maker-${name}` }
+async function measureMirrorMaker(site: LiveSite, line: LineName): Promise<void> {
+  for (const [codec, ofCodec] of Map.groupBy(workloads, workload => workload.codec)) {
+    const plan = { ...SPREAD, prefix: `maker-${line}-${codec}` }
     await site.createTopics(plan)
-    const maker = await site.startMirrorMaker(plan.prefix, workload)
+    const maker = await site.startMirrorMaker(plan.prefix, { line, codec })
     const copier = { pid: maker.pid, bootstrap: site.destination.bootstrap, leader: site.destination.bootstrap }
-    await site.startLoad(copier, plan, workload.codec)
-    await warmUp(site, copier, WARM_UP_RATE, COMPILING_SHARE_MAX)
-    for (const rate of values.rate ?? workload.rates) {
-      const samples = await measure(site, copier, Number(rate))
-      ofMirrorMaker.set(`${name} ${rate}`, samples)
-      console.log(`${name}, ${rate}/s, MirrorMaker: ${textOf(samples)}`)
+    for (const workload of ofCodec) {
+      const name = `${line}, ${workload.name}`
+      const samples = await measureWorkload(site, copier, { plan, workload, warms: true })
+      ofMirrorMaker.set(name, samples)
+      console.log(`${name}, MirrorMaker: ${textOf(samples)}`)
     }
-    await site.load.stop()
     await maker.close()
   }
 }
 
+/** The floor serves no consumer, so the load reads the source. */
+async function measureFloor(site: LiveSite, line: LineName): Promise<void> {
+  const plan = { ...SPREAD, prefix: `floor-${line}` }
+  await site.createTopics(plan)
+  const cwd = await mkdtemp(join(tmpdir(), 'lockstep-bench-floor-'))
+  const args = [join(import.meta.dirname, 'live/floor.ts'), plan.prefix, JSON.stringify(site.source.lines[line])]
+  const floor = await startProcess(process.execPath, args, { cwd })
+  const { bootstrap } = site.source.cluster
+  try {
+    for (const workload of workloads) {
+      const samples = await measureWorkload(
+        site,
+        { pid: floor.pid, bootstrap, leader: bootstrap },
+        { plan, workload, warms: false },
+      )
+      console.log(`${line}, ${workload.name}, floor: ${rangeOf(samples, 'copier')}%`)
+    }
+  } finally {
+    if (!floor.alive()) console.error(floor.output())
+    await floor.kill()
+    await rm(cwd, { recursive: true })
+  }
+}
+
+async function measureWorkload(
+  site: LiveSite,
+  copier: Copier,
+  { plan, workload, warms }: { plan: ManyPartitionsPlan; workload: Workload; warms: boolean },
+): Promise<Sample[]> {
+  await site.startLoad(copier, plan, workload)
+  if (warms) await warmUp(site, copier, Math.max(WARM_UP_RATE, workload.rate), COMPILING_SHARE_MAX)
+  const samples = await measure(site, copier, workload.rate, `${plan.prefix}, ${workload.name}`)
+  await site.load.stop()
+  return samples
+}
+
 async function withNode(site: LiveSite, mode: Mode, work: typeof measureQuiet): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-bench-profile-'))
-  const env = values.profile ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${folder}` } : {}
-  const node = await site.startNode(mode, env)
+  const profiler = values.profile ? `--cpu-prof --cpu-prof-dir=${folder}` : ''
+  const node = await site.startNode(mode, {
+    root,
+    env: { NODE_OPTIONS: `--inspect=127.0.0.1:${inspectorPort} ${profiler}` },
+  })
   stretches.clear()
   await work(site, mode, node)
   await node.stop()
@@ -111,22 +170,32 @@ async function withNode(site: LiveSite, mode: Mode, work: typeof measureQuiet): 
 
 async function measureWorkloads(site: LiveSite, mode: Mode, node: LockstepNode): Promise<void> {
   const copier = site.copierOf(mode, node)
-  for (const [index, [name, { codec, isDistant, rates }]] of workloads.entries()) {
-    const plan = { ...SPREAD, prefix: `${mode}-${name}` }
+  for (const line of lines) {
+    const plan = { ...SPREAD, prefix: `${mode}-${line}` }
     await site.createTopics(plan)
-    await site.link(node, name, { prefixes: [plan.prefix], isDistant })
-    await site.startLoad(copier, plan, codec)
-    if (index === 0) await warmUp(site, copier, WARM_UP_RATE, COMPILING_SHARE_MAX)
-    for (const rate of values.rate ?? rates) {
-      const samples = await measure(site, copier, Number(rate), `${name}, ${rate}/s`)
-      console.log(
-        `${name}, ${rate}/s, ${mode}: ${textOf(samples)}${ratiosOf(samples, ofMirrorMaker.get(`${name} ${rate}`))}`,
-      )
+    await site.link(node, line, { prefixes: [plan.prefix], line })
+    for (const workload of workloads) {
+      const name = `${line}, ${workload.name}`
+      const warms = workload === workloads[0]
+      const [mib, samples] = await peakWhile(node.pid, () => measureWorkload(site, copier, { plan, workload, warms }))
+      console.log(`${name}, ${mode}: ${textOf(samples)}, ${mib} MiB${ratiosOf(samples, ofMirrorMaker.get(name))}`)
     }
-    await site.load.stop()
-    await node.rest.call('DELETE', `/links/${name}?force=true`)
+    if (line === lines.at(-1)) await countAllocations(site, copier, plan)
+    await node.rest.call('DELETE', `/links/${line}?force=true`)
   }
   if (cases.includes('peak')) await measurePeak(site, mode, node)
+}
+
+async function countAllocations(site: LiveSite, copier: Copier, plan: ManyPartitionsPlan): Promise<void> {
+  const workload = workloads.find(({ name }) => name === 'records')
+  if (!workload) return
+  await site.startLoad(copier, plan, workload)
+  await site.load.setRate(workload.rate)
+  await site.sample(copier, SETTLE_SECONDS)
+  const { promises, bytes } = await allocationsAt(inspectorPort, seconds / 2)
+  const perRecord = (count: number): string => (count / workload.rate).toFixed(1)
+  console.log(`${plan.prefix}, for each record: ${perRecord(promises)} promises, ${perRecord(bytes / 1000)} KB`)
+  await site.load.stop()
 }
 
 /** Raises the rate until the copy falls behind, or the producer and the source do. */
@@ -134,14 +203,14 @@ async function measurePeak(site: LiveSite, mode: Mode, node: LockstepNode): Prom
   const copier = site.copierOf(mode, node)
   const plan = { ...SPREAD, prefix: `${mode}-peak` }
   await site.createTopics(plan)
-  await site.link(node, 'peak', { prefixes: [plan.prefix], isDistant: false })
+  await site.link(node, 'peak', { prefixes: [plan.prefix], line: 'near' })
   await site.startLoad(copier, plan)
-  if (workloads.length === 0) await warmUp(site, copier, WARM_UP_RATE)
+  if (lines.length === 0) await warmUp(site, copier, WARM_UP_RATE)
   for (let [rate, isSustained] = [PEAK_RATE_MIN, true]; isSustained; rate += PEAK_RATE_STEP) {
     await site.load.setRate(rate)
     await site.sample(copier, SETTLE_SECONDS)
     const sample = await site.sample(copier, seconds)
-    const [sent, received] = [sample.sent / seconds, sample.received / seconds]
+    const [sent, received] = [sample.sent / seconds, copied(sample) / seconds]
     isSustained = received >= SUSTAINED_SHARE * rate
     const counts = `${sent.toFixed(0)} sent and ${received.toFixed(0)} received a second`
     console.log(`peak, ${rate}/s, ${mode}: ${textOf([sample])}, ${counts}`)
@@ -155,7 +224,7 @@ async function measureQuiet(site: LiveSite, mode: Mode, node: LockstepNode): Pro
   const busy = { prefix: `${mode}-busy`, topics: 1, partitions: 1 }
   const prefixes = [busy.prefix]
   await site.createTopics(busy)
-  await site.link(node, 'quiet', { prefixes, isDistant: false })
+  await site.link(node, 'quiet', { prefixes, line: 'near' })
   await site.startLoad(copier, busy)
   await warmUp(site, copier, WARM_UP_RATE)
   let [count, alone] = [0, 0]
@@ -164,7 +233,7 @@ async function measureQuiet(site: LiveSite, mode: Mode, node: LockstepNode): Pro
       const plan = { prefix: `quiet${total}`, topics: (total - count) / 100, partitions: 100, together: 10 }
       await site.createTopics(plan)
       prefixes.push(plan.prefix)
-      await site.link(node, 'quiet', { prefixes, isDistant: false })
+      await site.link(node, 'quiet', { prefixes, line: 'near' })
       await awaitTopics(copier.leader, plan)
       await warmUp(site, copier, BUSY_RATE)
     }
@@ -187,10 +256,10 @@ async function warmUp(site: LiveSite, copier: Copier, rate: number, compilingSha
   await site.load.setRate(rate)
   for (let [level, least] = [0, Number.POSITIVE_INFINITY]; level < 2; ) {
     const compiledBefore = compilerSecondsOf(pids)
-    const sample = await site.sample(copier, seconds)
-    const isCompiling = compilerSecondsOf(pids) - compiledBefore > compilingShareMax * seconds
+    const sample = await site.sample(copier, WARM_UP_SECONDS)
+    const isCompiling = compilerSecondsOf(pids) - compiledBefore > compilingShareMax * WARM_UP_SECONDS
     const isFalling = sample.copier < (1 - LEVEL_SHARE) * least
-    level = isCompiling || isFalling || sample.received < 0.9 * sample.sent ? 0 : level + 1
+    level = isCompiling || isFalling || sample.received < 0.9 * sample.expected ? 0 : level + 1
     if (sample.received > 0) least = Math.min(least, sample.copier)
   }
 }
@@ -203,9 +272,14 @@ async function measure(site: LiveSite, copier: Copier, rate: number, profiledAs?
   const samples: Sample[] = []
   while (samples.length < runs) samples.push(await site.sample(copier, seconds))
   if (profiledAs) stretches.set(profiledAs, { beganUs, endedUs: nowUs() })
-  const received = samples.reduce((sum, sample) => sum + sample.received, 0) / (runs * seconds)
+  const received = samples.reduce((sum, sample) => sum + copied(sample), 0) / (runs * seconds)
   if (received < SUSTAINED_SHARE * rate) console.log(`The next line has only ${received.toFixed(0)} records a second.`)
   return samples
+}
+
+/** An estimate from the partitions that the consumer reads. */
+function copied({ sent, expected, received }: Sample): number {
+  return (sent * received) / Math.max(1, expected)
 }
 
 function medianOf(samples: readonly Sample[], key: keyof Sample): number {
@@ -219,14 +293,11 @@ function rangeOf(samples: readonly Sample[], key: keyof Sample): string {
 }
 
 function textOf(samples: readonly Sample[]): string {
-  return `${rangeOf(samples, 'copier')}% + broker ${rangeOf(samples, 'broker')}%, p99 ${rangeOf(samples, 'p99Ms')} ms`
+  return `${rangeOf(samples, 'copier')}% + broker ${rangeOf(samples, 'broker')}%, p99 ${rangeOf(samples, 'p99Ms')} ms, ${medianOf(samples, 'idle').toFixed(0)}% idle`
 }
 
 function ratiosOf(samples: readonly Sample[], ofMaker: readonly Sample[] | undefined): string {
   if (!ofMaker) return ''
-  const ratio = (...keys: (keyof Sample)[]): string => {
-    const sumOf = (of: readonly Sample[]): number => keys.reduce((sum, key) => sum + medianOf(of, key), 0)
-    return (sumOf(samples) / sumOf(ofMaker)).toFixed(2)
-  }
-  return `; of MirrorMaker's: CPU ${ratio('copier')}, with broker ${ratio('copier', 'broker')}, p99 ${ratio('p99Ms')}`
+  const ratio = (key: keyof Sample): string => (medianOf(samples, key) / medianOf(ofMaker, key)).toFixed(2)
+  return `; of MirrorMaker's: CPU ${ratio('copier')}, broker ${ratio('broker')}, p99 ${ratio('p99Ms')}`
 }

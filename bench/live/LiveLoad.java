@@ -1,7 +1,10 @@
 // The producer and the consumer of bench/live.ts. Runs as a source file, and reads one command per line:
-//   start SOURCE DESTINATION PREFIX TOPICS PARTITIONS CODEC   opens both clients for the topics PREFIX-0 and up
-//   rate RECORDS_PER_SECOND                                   sends to random partitions from now on
-//   report                                                    prints SENT RECEIVED P50 P99 since the last report
+//   start SOURCE DESTINATION PREFIX TOPICS PARTITIONS CODEC RECORD_BYTES BATCH_RECORDS EVERY
+//     opens both clients for the topics PREFIX-0 and up. The consumer reads one partition in EVERY.
+//   rate RECORDS_PER_SECOND
+//     sends to random partitions from now on
+//   report
+//     prints SENT EXPECTED RECEIVED P50 P99 since the last report. EXPECTED were sent to the consumer's partitions.
 //   stop
 // It prints one line for each command, and exits at the first error.
 import java.io.BufferedReader;
@@ -23,11 +26,11 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public final class LiveLoad {
-    static final int RECORD_BYTES = 500;
     static final AtomicLong sent = new AtomicLong();
+    static final AtomicLong expected = new AtomicLong();
     /** The number of records by their latency in milliseconds. */
     static final AtomicLongArray latencies = new AtomicLongArray(60_000);
-    static volatile int rate;
+    static volatile int rate, recordBytes, batchRecords, every;
     static volatile boolean isRunning;
 
     public static void main(String[] arguments) throws Exception {
@@ -60,11 +63,14 @@ public final class LiveLoad {
         Map<String, Object> ofConsumer = Map.of("bootstrap.servers", words[2], "allow.auto.create.topics", false);
         var producer = new KafkaProducer<>(ofProducer, new ByteArraySerializer(), new ByteArraySerializer());
         var consumer = new KafkaConsumer<>(ofConsumer, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        consumer.assign(partitions);
-        for (var partition : partitions) {
-            producer.partitionsFor(partition.topic());
-            consumer.position(partition, Duration.ofMinutes(3));
-        }
+        recordBytes = Integer.parseInt(words[7]);
+        batchRecords = Integer.parseInt(words[8]);
+        every = Integer.parseInt(words[9]);
+        var consumed = new ArrayList<TopicPartition>();
+        for (int index = 0; index < partitions.size(); index += every) consumed.add(partitions.get(index));
+        consumer.assign(consumed);
+        for (var partition : partitions) producer.partitionsFor(partition.topic());
+        for (var partition : consumed) consumer.position(partition, Duration.ofMinutes(3));
         rate = 0;
         isRunning = true;
         var threads = List.of(new Thread(() -> produce(producer, partitions)), new Thread(() -> consume(consumer)));
@@ -81,14 +87,18 @@ public final class LiveLoad {
             long nowNanos = System.nanoTime();
             due += rate * (nowNanos - lastNanos) / 1e9;
             lastNanos = nowNanos;
-            for (; due >= 1 && isRunning; due--) {
-                var value = ByteBuffer.allocate(RECORD_BYTES).putLong(System.nanoTime());
-                while (value.position() < RECORD_BYTES / 2) value.putLong(random.nextLong());
-                var to = partitions.get(random.nextInt(partitions.size()));
-                producer.send(new ProducerRecord<>(to.topic(), to.partition(), null, value.array()), (metadata, error) -> {
-                    if (error != null) fail(error);
-                    sent.incrementAndGet();
-                });
+            for (; due >= batchRecords && isRunning; due -= batchRecords) {
+                int index = random.nextInt(partitions.size());
+                var to = partitions.get(index);
+                for (int record = 0; record < batchRecords; record++) {
+                    var value = ByteBuffer.allocate(recordBytes).putLong(System.nanoTime());
+                    while (value.position() < recordBytes / 2) value.putLong(random.nextLong());
+                    producer.send(new ProducerRecord<>(to.topic(), to.partition(), null, value.array()), (metadata, error) -> {
+                        if (error != null) fail(error);
+                        sent.incrementAndGet();
+                        if (index % every == 0) expected.incrementAndGet();
+                    });
+                }
             }
         }
         producer.close();
@@ -110,7 +120,7 @@ public final class LiveLoad {
         int p50 = 0, p99 = 0;
         while (upTo[p50] < 0.5 * received) p50++;
         while (upTo[p99] < 0.99 * received) p99++;
-        return sent.getAndSet(0) + " " + received + " " + p50 + " " + p99;
+        return sent.getAndSet(0) + " " + expected.getAndSet(0) + " " + received + " " + p50 + " " + p99;
     }
 
     static void fail(Throwable error) {

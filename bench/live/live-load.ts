@@ -7,8 +7,21 @@ import { kafkaJars } from '../../test/support/kafka/jars.ts'
 import type { ManyPartitionsPlan } from '../../test/support/scenarios/many-partitions.ts'
 import { MIRROR_MAKER_VERSION } from '../mirror/mirror-maker.ts'
 
+export interface Traffic {
+  readonly codec: string
+  readonly recordBytes: number
+  /** So many consecutive records go to one partition. */
+  readonly batchRecords: number
+}
+
+export const SINGLE_RECORDS: Traffic = { codec: 'none', recordBytes: 500, batchRecords: 1 }
+/** A consumer of all partitions would saturate two cores. */
+const CONSUMED_PARTITIONS = 20
+
 export interface LoadReport {
   readonly sent: number
+  /** Those that were sent to the consumer's partitions. */
+  readonly expected: number
   readonly received: number
   /** From the producer's call to the consumer of the copy. */
   readonly p50Ms: number
@@ -17,7 +30,7 @@ export interface LoadReport {
 
 export interface LiveLoad {
   readonly pid: number
-  start(plan: ManyPartitionsPlan, of: { source: string; destination: string; codec: string }): Promise<unknown>
+  start(plan: ManyPartitionsPlan, of: Traffic & { source: string; destination: string }): Promise<unknown>
   setRate(recordsPerSecond: number): Promise<unknown>
   /** Covers the time since the last report. */
   report(): Promise<LoadReport>
@@ -50,12 +63,14 @@ export async function openLiveLoad(): Promise<LiveLoad> {
   const { pid, call, close } = await startJavaLoad(join(import.meta.dirname, 'LiveLoad.java'))
   return {
     pid,
-    start: ({ prefix, topics, partitions }, { source, destination, codec }) =>
-      call('start', source, destination, prefix, topics, partitions, codec),
+    start({ prefix, topics, partitions }, { source, destination, codec, recordBytes, batchRecords }) {
+      const every = Math.ceil((topics * partitions) / CONSUMED_PARTITIONS)
+      return call('start', source, destination, prefix, topics, partitions, codec, recordBytes, batchRecords, every)
+    },
     setRate: rate => call('rate', rate),
     async report() {
-      const [sent = 0, received = 0, p50Ms = 0, p99Ms = 0] = (await call('report')).split(' ').map(Number)
-      return { sent, received, p50Ms, p99Ms }
+      const [sent = 0, expected = 0, received = 0, p50Ms = 0, p99Ms = 0] = (await call('report')).split(' ').map(Number)
+      return { sent, expected, received, p50Ms, p99Ms }
     },
     stop: () => call('stop'),
     close,

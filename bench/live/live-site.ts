@@ -1,17 +1,18 @@
 /** The clusters of the live benchmark, the copiers that take turns between them, and one measurement. */
 import { strictEqual } from 'node:assert/strict'
+import { cpus } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { eventually } from '../../test/support/eventually.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { startJoinedNode } from '../../test/support/kafka/joined-node.ts'
-import { LockstepNode } from '../../test/support/lockstep-process.ts'
+import { LockstepNode, type LockstepOptions } from '../../test/support/lockstep-process.ts'
 import type { Opened } from '../../test/support/opened.ts'
-import { startDistantSource } from '../../test/support/scenarios/distant-source.ts'
 import { ManyPartitions, type ManyPartitionsPlan } from '../../test/support/scenarios/many-partitions.ts'
 import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { MirrorMaker } from '../mirror/mirror-maker.ts'
-import { type LiveLoad, type LoadReport, openLiveLoad } from './live-load.ts'
+import { type LiveLoad, type LoadReport, openLiveLoad, SINGLE_RECORDS, type Traffic } from './live-load.ts'
+import { type LineName, type LiveSource, startLiveSource } from './live-source.ts'
 
 export const MODES = ['client', 'standalone', 'joined'] as const
 export type Mode = (typeof MODES)[number]
@@ -29,15 +30,16 @@ export interface Sample extends LoadReport {
   readonly copier: number
   /** 0 for a standalone node, which serves the consumer itself. */
   readonly broker: number
+  /** The percentage of all cores that no process used. */
+  readonly idle: number
 }
 
-const ROUND_TRIP_MS = 50
 /** The tests' brokers run without the optimizing compiler. */
 const BROKERS = {
+  version: '4.3.1' as const,
   jvmArguments: ['-Xms3g', '-Xmx3g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'],
   properties: { 'broker.session.timeout.ms': '60000', 'log.retention.ms': '-1' },
 }
-const DESTINATION = { ...BROKERS, version: '4.3.1' } as const
 /** What the backlog benchmarks tune is left at MirrorMaker's default. */
 const UNTUNED = Object.fromEntries(
   [
@@ -49,13 +51,13 @@ const UNTUNED = Object.fromEntries(
 const POLL = { timeoutMs: 300_000, intervalMs: 1000 }
 
 export class LiveSite {
-  readonly source: Awaited<ReturnType<typeof startDistantSource>>
+  readonly source: LiveSource
   destination: KafkaCluster
   readonly load: LiveLoad
   readonly #opened: Opened
   readonly #created = new Set<string>()
 
-  private constructor(opened: Opened, [source, destination, load]: [LiveSite['source'], KafkaCluster, LiveLoad]) {
+  private constructor(opened: Opened, [source, destination, load]: [LiveSource, KafkaCluster, LiveLoad]) {
     this.#opened = opened
     this.source = source
     this.destination = destination
@@ -65,8 +67,8 @@ export class LiveSite {
   static async start(opened: Opened, ofSource: Record<string, string> = {}): Promise<LiveSite> {
     const properties = { ...BROKERS.properties, ...ofSource }
     const starts = [
-      startDistantSource(opened, { roundTripMs: ROUND_TRIP_MS, bytesPerSecond: 125e6 }, { ...BROKERS, properties }),
-      opened.add(KafkaCluster.start(DESTINATION)),
+      startLiveSource(opened, { ...BROKERS, properties }),
+      opened.add(KafkaCluster.start(BROKERS)),
       opened.add(openLiveLoad()),
     ] as const
     await Promise.allSettled(starts)
@@ -76,12 +78,7 @@ export class LiveSite {
   /** A broker has an open file for each partition, so one cannot keep the copies of all modes. */
   async replaceDestination(): Promise<void> {
     await this.destination.close()
-    this.destination = await this.#opened.add(KafkaCluster.start(DESTINATION))
-  }
-
-  /** The address at which a copier reaches the source. */
-  sourceAddress(isDistant: boolean): string {
-    return isDistant ? this.source.bootstrap : this.source.cluster.bootstrap
+    this.destination = await this.#opened.add(KafkaCluster.start(BROKERS))
   }
 
   /** Creates them at the source, unless an earlier case has. */
@@ -94,15 +91,15 @@ export class LiveSite {
     await awaitTopics(this.source.cluster.bootstrap, plan)
   }
 
-  async startNode(mode: Mode, env: Record<string, string> = {}): Promise<LockstepNode> {
+  async startNode(mode: Mode, options: Pick<LockstepOptions, 'env' | 'root'> = {}): Promise<LockstepNode> {
     const { destination } = this
-    if (mode === 'standalone') return await this.#opened.add(LockstepNode.start({ env }))
+    if (mode === 'standalone') return await this.#opened.add(LockstepNode.start(options))
     const key = { 'lockstep.secret.key.file': await writeSecretKey(this.#opened) }
-    if (mode === 'joined') return await this.#opened.add(startJoinedNode(destination, { env, properties: key }))
+    if (mode === 'joined') return await this.#opened.add(startJoinedNode(destination, { ...options, properties: key }))
     // A joined node needs the default name of the status topic.
     const status = { 'lockstep.client.status.topic': '__lockstep_client_status' }
     const properties = { ...key, ...status, 'destination.bootstrap.servers': destination.bootstrap }
-    return await this.#opened.add(LockstepNode.start({ env, clusterId: destination.clusterId, properties }))
+    return await this.#opened.add(LockstepNode.start({ ...options, clusterId: destination.clusterId, properties }))
   }
 
   copierOf(mode: Mode, node: LockstepNode): Copier {
@@ -119,7 +116,7 @@ export class LiveSite {
   async link(
     node: LockstepNode,
     name: string,
-    of: { prefixes: readonly string[]; isDistant: boolean; configs?: Record<string, string> },
+    of: { prefixes: readonly string[]; line: LineName; configs?: Record<string, string> },
   ): Promise<void> {
     const topicFilters = of.prefixes.map(prefix => ({
       name: `${prefix}-`,
@@ -127,7 +124,7 @@ export class LiveSite {
       filterType: 'INCLUDE',
     }))
     const configs = Object.entries({
-      'bootstrap.servers': this.sourceAddress(of.isDistant),
+      ...this.source.lines[of.line],
       'auto.create.mirror.topics.enable': 'true',
       'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters }),
       ...of.configs,
@@ -137,31 +134,36 @@ export class LiveSite {
       if (data.some(({ link_name }) => link_name === name))
         await node.rest.call('PUT', `/links/${name}/configs:alter`, { data: configs })
       else
-        await node.rest.call('POST', `/links?link_name=${name}`, { source_cluster_id: this.source.clusterId, configs })
+        await node.rest.call('POST', `/links?link_name=${name}`, {
+          source_cluster_id: this.source.cluster.clusterId,
+          configs,
+        })
     })
   }
 
   /** MirrorMaker compresses what it writes only if it is told to. */
-  startMirrorMaker(prefix: string, { isDistant, codec }: { isDistant: boolean; codec: string }): Promise<MirrorMaker> {
-    const clusters = { source: this.sourceAddress(isDistant), target: this.destination.bootstrap }
-    const properties = { ...UNTUNED, 'target.producer.compression.type': codec }
+  startMirrorMaker(prefix: string, { line, codec }: { line: LineName; codec: string }): Promise<MirrorMaker> {
+    const clusters = { source: this.source.cluster.bootstrap, target: this.destination.bootstrap }
+    const ofLine = Object.entries(this.source.lines[line]).map(([name, value]) => [`source.${name}`, value])
+    const properties = { ...UNTUNED, ...Object.fromEntries(ofLine), 'target.producer.compression.type': codec }
     return this.#opened.add(MirrorMaker.start({ ...clusters, topics: [`${prefix}-.*`], properties }))
   }
 
   /** Waits for the copy's topics, and starts the producer and the consumer at a rate of 0. */
-  async startLoad(copier: Copier, plan: ManyPartitionsPlan, codec = 'none'): Promise<void> {
+  async startLoad(copier: Copier, plan: ManyPartitionsPlan, traffic: Traffic = SINGLE_RECORDS): Promise<void> {
     await awaitTopics(copier.leader, plan)
-    await this.load.start(plan, { source: this.source.cluster.bootstrap, destination: copier.bootstrap, codec })
+    await this.load.start(plan, { ...traffic, source: this.source.cluster.bootstrap, destination: copier.bootstrap })
   }
 
   async sample({ pid, bootstrap }: Copier, seconds: number): Promise<Sample> {
     const pids = [pid, ...(bootstrap === this.destination.bootstrap ? [this.destination.node(1).pid ?? 0] : [])]
     await this.load.report()
-    const [before, beganMs] = [pids.map(cpuSecondsOf), performance.now()]
+    const idleSeconds = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / 1000 / cpus().length
+    const [before, idleBefore, beganMs] = [pids.map(cpuSecondsOf), idleSeconds(), performance.now()]
     await pause(1000 * seconds)
     const share = (cpuSeconds: number): number => (100_000 * cpuSeconds) / (performance.now() - beganMs)
     const [copier = 0, broker = 0] = pids.map((each, index) => share(cpuSecondsOf(each) - (before[index] ?? 0)))
-    return { copier, broker, ...(await this.load.report()) }
+    return { copier, broker, idle: share(idleSeconds() - idleBefore), ...(await this.load.report()) }
   }
 }
 
