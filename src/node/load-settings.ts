@@ -65,7 +65,7 @@ function shellSyntaxWarnings(given: ReadonlyMap<string, string>, references: rea
   const warning = (pattern: RegExp, text: string): string[] => {
     const names = [...given].flatMap(([name, value]) => {
       const literal = references.reduce((rest, reference) => rest.replace(reference.text, ''), value)
-      return hasEffect(name) && pattern.test(holdsSecret(name) ? literal.replaceAll('#', '') : literal) ? name : []
+      return pattern.test(holdsSecret(name) ? literal.replaceAll('#', '') : literal) && hasEffect(name) ? name : []
     })
     return names.length === 0 ? [] : [`${text}: ${names.join(', ')}`]
   }

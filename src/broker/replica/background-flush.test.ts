@@ -1,6 +1,7 @@
 /** What nobody waits for reaches the disk by itself; failures are tried again. */
 import { strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { BackgroundFlush } from './background-flush.ts'
 import { PartitionBench } from './fakes/open-partition.ts'
@@ -93,4 +94,25 @@ test('flush.messages and flush.ms bring a flush forward', async () => {
   flush.close()
   strictEqual(bench.clock.pending, 0)
   await bench.close()
+})
+
+test('a replicated log waits for 12 intervals, unless it has hidden records or a shorter flush.ms', async () => {
+  const clock = new ManualClock()
+  const flush = new BackgroundFlush({ intervalMs: 1000, clock, failed: () => {} })
+  const flushed: string[] = []
+  const kinds = {
+    replicated: {},
+    alone: { assignment: { isr: [1] } },
+    held: { visibleEnd: 0 },
+    hasty: { settings: { flushMs: 3000 } },
+  }
+  for (const [name, change] of Object.entries(kinds)) {
+    const log = { logEndOffset: 1, flushedOffset: 0, flush: async () => flushed.push(name) }
+    flush.add({ log, visibleEnd: 1, assignment: { isr: [1, 2] }, settings: { flushMs: Infinity }, ...change } as never)
+  }
+  await clock.advance(11_000)
+  strictEqual(flushed.join(), 'alone,held,hasty')
+  await clock.advance(1000)
+  strictEqual(flushed.join(), 'alone,held,hasty,replicated')
+  strictEqual(clock.pending, 0)
 })

@@ -4,6 +4,8 @@ import type { Replica } from './replica.ts'
 
 /** Each flush occupies one of the process's few file I/O threads, which other reads and writes need too. */
 const PARALLEL_FLUSHES = 2
+/** As in Kafka, replication makes a record durable. A log that other replicas have is flushed only in one of so many intervals. */
+const REPLICATED_INTERVALS = 12
 
 export class BackgroundFlush {
   readonly #intervalMs: number
@@ -15,6 +17,7 @@ export class BackgroundFlush {
   /** Partitions whose flush is due but has not started. */
   readonly #queue = new Set<Replica>()
   #running = 0
+  #intervals = 0
   #timer: Timer | undefined
   #closed = false
 
@@ -25,7 +28,7 @@ export class BackgroundFlush {
   }
 
   /**
-   * Flushes the partition within about one interval, or earlier if `flush.ms` or `flush.messages` requires it. A failed
+   * Flushes the partition at the end of the interval in which it is due, or earlier if `flush.ms` or `flush.messages` requires it. A failed
    * flush is reported and retried.
    */
   add(partition: Replica): void {
@@ -69,9 +72,17 @@ export class BackgroundFlush {
 
   #flushDirty(): void {
     this.#timer = undefined
-    for (const partition of this.#dirty) this.#queue.add(partition)
-    this.#dirty.clear()
+    const includesReplicated = ++this.#intervals % REPLICATED_INTERVALS === 0
+    for (const partition of this.#dirty) {
+      if (!includesReplicated && this.#mayWait(partition)) this.#addDirty(partition)
+      else if (this.#dirty.delete(partition)) this.#queue.add(partition)
+    }
     this.#workOn()
+  }
+
+  #mayWait({ assignment, settings, visibleEnd, log, unavailable }: Replica): boolean {
+    const isReplicated = assignment.isr.length > 1 && visibleEnd === log.logEndOffset
+    return isReplicated && !unavailable && settings.flushMs >= REPLICATED_INTERVALS * this.#intervalMs
   }
 
   #workOn(): void {

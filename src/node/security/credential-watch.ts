@@ -102,8 +102,7 @@ export class CredentialWatch {
     const isUnchanged =
       this.#extraAuthorities === undefined &&
       isDeepStrictEqual(extra.map(withoutSpace), getCACertificates('extra').map(withoutSpace))
-    if (isUnchanged) return
-    if (extra.length > 0) setDefaultCACertificates([...otherAuthorities(), ...extra])
+    if (!isUnchanged && extra.length > 0) setDefaultCACertificates([...otherAuthorities(), ...extra])
     this.#extraAuthorities = text
   }
 

@@ -92,6 +92,8 @@ export class MirrorWatch implements ImageSubscriber {
   /** Leaderships brought back, and conditions of each kind that began, since the start. */
   returnedTotal = 0
   readonly begunTotal = new Map<MirrorConditionName, number>()
+  /** The topics without a finding, and the brokers for which that was checked. */
+  readonly #wellPlaced = new WeakMap<TopicImage, MetadataImage['brokers']>()
 
   constructor(options: MirrorWatchOptions) {
     this.#options = options
@@ -139,8 +141,11 @@ export class MirrorWatch implements ImageSubscriber {
       const owner = topic && this.#options.ownerOf(topic)
       if (owner === 'foreign') this.#topics.delete(id)
       if (!topic || (owner !== 'mirror' && owner !== 'own')) continue
+      if (this.#wellPlaced.get(topic) === image.brokers) continue
+      const conditions = topic.partitions.map(placed => conditionOf(image, placed))
+      if (!conditions.some(Boolean)) this.#wellPlaced.set(topic, image.brokers)
       for (const [partition, placed] of topic.partitions.entries()) {
-        const condition = conditionOf(image, placed)
+        const condition = conditions[partition]
         if (condition) yield { key: `${id}-${partition}`, topic, partition, placed, condition }
       }
     }
