@@ -7,11 +7,13 @@ import { PartitionUnavailable } from '../../broker/replica/partition-unavailable
 import type { ReplicaSet } from '../../broker/replica/replica-set.ts'
 import { estimatedBytesAtRisk } from '../../broker/replica/tail/tail-retention.ts'
 import type { ByteBudget } from '../../core/async/byte-budget.ts'
+import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import type { RetentionLimits } from '../../core/vocabulary/retention-limits.ts'
 import { hasProducerState } from '../../kafka/protocol/batches/reset-marker.ts'
 import {
+  APPENDED,
   type AppendResult,
   type MirrorLog,
   MirrorLogConflict,
@@ -26,7 +28,7 @@ import type { LockstepLog } from './producer-logs.ts'
 /** The extra steps for a partition that other brokers replicate and can lead. */
 export interface LogReclaim {
   /** Removes what other leaders appended after the mirrored data, or rejects. */
-  reclaim(partition: Partition, mirror: MirrorWriter): Promise<void>
+  reclaim(partition: Partition, mirror: MirrorWriter): Pending
   /** Resolves when this node leads the partition in a later epoch, in which nothing is appended yet. */
   beginEpoch(partition: Partition): Promise<void>
   /** Resolves to the reason if the other brokers cannot follow this truncation. */
@@ -39,8 +41,7 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   readonly #replicas: MirrorContext & Pick<ReplicaSet, 'lookup'>
   readonly #reclaim: LogReclaim | undefined
   readonly #diskSlots: ByteBudget
-  #partition: Partition
-  #mirror: MirrorWriter
+  #opened: { readonly partition: Partition; readonly mirror: MirrorWriter }
 
   constructor(
     partition: Partition,
@@ -50,8 +51,7 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
     this.#diskSlots = diskSlots
     this.#replicas = replicas
     this.#reclaim = reclaim
-    this.#partition = partition
-    this.#mirror = new MirrorWriter(partition, replicas)
+    this.#opened = { partition, mirror: new MirrorWriter(partition, replicas) }
   }
 
   state(): MirrorLogState {
@@ -67,21 +67,22 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
   }
 
   /** No failure is fatal: a failed log is reopened, and the engine resumes at its end. */
-  async append(batches: Buffer, options: Parameters<MirrorLog['append']>[1]): Promise<AppendResult> {
-    try {
-      const { mirror } = this.#current()
-      const { expectedEndOffset: endOffset, leaderEpoch = mirror.state().leaderEpoch } = options
-      await mirror.append(batches, { endOffset, leaderEpoch })
-      return { kind: 'appended' }
-    } catch (error) {
-      return { kind: 'retry', reason: messageOf(error) }
-    }
+  append(batches: Buffer, options: Parameters<MirrorLog['append']>[1]): MaybePromise<AppendResult> {
+    const { mirror } = this.#current()
+    const { expectedEndOffset: endOffset, leaderEpoch = mirror.state().leaderEpoch } = options
+    const appended = mirror.append(batches, { endOffset, leaderEpoch })
+    if (!(appended instanceof Promise)) return APPENDED
+    return appended.then(
+      () => APPENDED,
+      error => ({ kind: 'retry', reason: messageOf(error) }),
+    )
   }
 
-  async reclaim(): Promise<void> {
+  reclaim(): Pending {
     const { partition, mirror } = this.#current()
-    await conflicts(this.#reclaim?.reclaim(partition, mirror) ?? Promise.resolve())
-    await this.completeProducers()
+    const pending =
+      this.#reclaim?.reclaim(partition, mirror)?.then(this.completeProducers.bind(this)) ?? mirror.completeProducers()
+    return pending && conflicts(pending)
   }
 
   /** A node that has only the tail of the log must ask a Kafka broker for the producers before it. */
@@ -198,19 +199,14 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
 
   /** A failed log is reopened as a new Partition object. Until then, the old object reports why it is unavailable. */
   #current(): { readonly partition: Partition; readonly mirror: MirrorWriter } {
-    if (this.#partition.unavailable) {
-      const partition = this.#lookup()
-      if (partition) {
-        this.#partition = partition
-        this.#mirror = new MirrorWriter(partition, this.#replicas)
-      }
-    }
-    return { partition: this.#partition, mirror: this.#mirror }
+    const partition = this.#opened.partition.unavailable && this.#lookup()
+    if (partition) this.#opened = { partition, mirror: new MirrorWriter(partition, this.#replicas) }
+    return this.#opened
   }
 
   #lookup(): Partition | undefined {
     try {
-      return this.#replicas.lookup(this.#partition.topicId, this.#partition.index)
+      return this.#replicas.lookup(this.#opened.partition.topicId, this.#opened.partition.index)
     } catch (error) {
       if (error instanceof PartitionUnavailable) return undefined
       throw error
@@ -219,7 +215,7 @@ export class LocalMirrorLog implements MirrorLog, LockstepLog {
 }
 
 /** Rejects with MirrorLogConflict if the log end or the leader has changed. */
-async function conflicts<T>(operation: Promise<T>): Promise<T> {
+async function conflicts<T>(operation: MaybePromise<T>): Promise<T> {
   try {
     return await operation
   } catch (error) {

@@ -1,8 +1,10 @@
 /** Puts whole batches behind the log end; PartitionLog calls it, one append at a time. */
 
+import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
+import { resolvedTo } from '../../core/async/maybe-promise.ts'
 import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import { type BatchHeader, isControl, readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
-import { stampBaseOffset, stampLeaderEpoch } from '../../kafka/protocol/batches/batch-layout.ts'
+import { sizeAt, stampBaseOffset, stampLeaderEpoch } from '../../kafka/protocol/batches/batch-layout.ts'
 import { decodeControlRecord } from '../../kafka/protocol/batches/control-batch.ts'
 import { continuedEntry } from './forwarded-producers.ts'
 import type { LogContents } from './log-contents.ts'
@@ -44,7 +46,7 @@ export async function appendAsLeader(
 ): Promise<AppendResult> {
   checkEpoch(contents, options.leaderEpoch)
   const cursor = new BatchCursor()
-  const count = countBatches(contents, batches, { cursor })
+  const count = countBatches(contents, batches, cursor)
   const { origin, transactionVersion = 0, forwardingKey } = options
   if (origin !== 'replication') {
     const verdict = checkProducers(contents, batches, { origin, transactionVersion, forwardingKey, cursor })
@@ -69,7 +71,7 @@ export async function appendAsLeader(
  * batch of an empty log may start below it if it holds that offset. If the disk fails halfway, batches before may have
  * been appended: the log end tells.
  */
-export async function appendMirror(
+export function appendMirror(
   contents: LogContents,
   batches: Buffer,
   options: {
@@ -78,9 +80,9 @@ export async function appendMirror(
     /** The batches may bypass the page cache. */
     uncached: boolean
     /** Runs the write with the log restarted at the base of a first batch that starts below the log end. */
-    beginInside: (baseOffset: number, write: () => Promise<void>) => Promise<void>
+    beginInside: (baseOffset: number, write: () => Pending) => Promise<void>
   },
-): Promise<Appended> {
+): MaybePromise<Appended> {
   checkEpoch(contents, options.leaderEpoch)
   const { logEndOffset } = contents
   if (logEndOffset !== options.expectedEndOffset) {
@@ -90,13 +92,32 @@ export async function appendMirror(
   const cursor = new BatchCursor()
   const { count, baseOffset, lastOffset } = checkOrder(contents, batches, cursor)
   if (count === 0) return { kind: 'appended', baseOffset: logEndOffset, lastOffset: logEndOffset - 1, batches: 0 }
-  forEachBatch(batches, cursor, () => stampLeaderEpoch(batches, cursor.position, options.leaderEpoch))
-  const write = async () => {
-    await noteEpoch(contents, options.leaderEpoch, baseOffset)
-    await writeBatches(contents, batches, { together: false, lastOffset, cursor, uncached: options.uncached })
+  for (let at = 0; at < batches.length; at += sizeAt(batches, at)) stampLeaderEpoch(batches, at, options.leaderEpoch)
+  const how = {
+    together: false,
+    lastOffset,
+    cursor,
+    uncached: options.uncached,
+    leaderEpoch: options.leaderEpoch,
+    baseOffset,
   }
-  await (baseOffset < logEndOffset ? options.beginInside(baseOffset, write) : write())
-  return { kind: 'appended', baseOffset, lastOffset, batches: count }
+  const writing =
+    baseOffset < logEndOffset
+      ? options.beginInside(baseOffset, writeInEpoch.bind(undefined, contents, batches, how))
+      : writeInEpoch(contents, batches, how)
+  const appended: Appended = { kind: 'appended', baseOffset, lastOffset, batches: count }
+  return writing ? resolvedTo(appended, writing) : appended
+}
+
+function writeInEpoch(
+  contents: LogContents,
+  batches: Buffer,
+  how: WriteOptions & { readonly leaderEpoch: number; readonly baseOffset: number },
+): Pending {
+  const saving = noteEpoch(contents, how.leaderEpoch, how.baseOffset)
+  return saving
+    ? saving.then(writeBatches.bind(undefined, contents, batches, how))
+    : writeBatches(contents, batches, how)
 }
 
 function checkEpoch(contents: LogContents, leaderEpoch: number): void {
@@ -125,23 +146,16 @@ export function forEachBatch(batches: Buffer, cursor: BatchCursor, visit: () => 
 }
 
 /** Number of batches; throws unless the bytes are whole batches to the end. */
-function countBatches(
-  contents: LogContents,
-  batches: Buffer,
-  { cursor, check }: { cursor: BatchCursor; check?: () => void },
-): number {
+function countBatches(contents: LogContents, batches: Buffer, cursor: BatchCursor): number {
   let count = 0
-  for (let at = 0; at < batches.length; at += cursor.sizeBytes) {
-    const state = cursor.moveTo(batches, at)
-    if (state !== 'whole')
-      throw new LogError(
-        'corrupt',
-        `${contents.name}: the data to append has no complete batch at byte ${at}: ${state}`,
-      )
-    check?.()
-    count++
-  }
+  for (let at = 0; at < batches.length; at += cursor.sizeBytes, count++)
+    assertWhole(contents, cursor.moveTo(batches, at), at)
   return count
+}
+
+function assertWhole({ name }: LogContents, state: ReturnType<BatchCursor['moveTo']>, at: number): void {
+  if (state !== 'whole')
+    throw new LogError('corrupt', `${name}: the data to append has no complete batch at byte ${at}: ${state}`)
 }
 
 /** Number and offsets of the batches; throws unless they are whole and may follow the log end. */
@@ -151,10 +165,12 @@ export function checkOrder(
   cursor: BatchCursor,
 ): { count: number; baseOffset: number; lastOffset: number } {
   const { logStartOffset, logEndOffset } = contents
-  const isFresh = contents.isEmpty && logStartOffset === logEndOffset
+  const isFresh = logStartOffset === logEndOffset && contents.isEmpty
   let first = -1
   let last = -1
-  const check = () => {
+  let count = 0
+  for (let at = 0; at < batches.length; at += cursor.sizeBytes, count++) {
+    assertWhole(contents, cursor.moveTo(batches, at), at)
     const { baseOffset, lastOffset } = cursor
     const startsInside = first < 0 && isFresh && lastOffset >= logEndOffset
     const least = first < 0 ? logEndOffset : last + 1
@@ -165,7 +181,6 @@ export function checkOrder(
     if (first < 0) first = baseOffset
     last = lastOffset
   }
-  const count = countBatches(contents, batches, { cursor, check })
   return { count, baseOffset: first, lastOffset: last }
 }
 
@@ -203,26 +218,32 @@ function checkProducers(
  * `together`: in one write, unless the batches can never share a segment; else a segment takes what fits. `lastOffset`
  * is that of the last batch.
  */
-export async function writeBatches(
-  contents: LogContents,
-  batches: Buffer,
-  how: { together: boolean; lastOffset: number; cursor: BatchCursor; uncached?: boolean },
-): Promise<void> {
-  const { cursor, lastOffset } = how
-  const { segmentBytesMax = Number.POSITIVE_INFINITY } = how.together ? {} : contents.environment
-  const segmentBytes = Math.min(contents.config.segmentBytes, segmentBytesMax)
+export function writeBatches(contents: LogContents, batches: Buffer, how: WriteOptions): Pending {
+  if (batches.length === 0) return undefined
+  const fits = runEnd(contents, batches, 0, how) === batches.length
+  return fits ? writeRun(contents, batches, how) : writeAndRoll(contents, batches, how)
+}
+
+interface WriteOptions {
+  readonly together: boolean
+  readonly lastOffset: number
+  readonly cursor: BatchCursor
+  readonly uncached?: boolean
+}
+
+async function writeAndRoll(contents: LogContents, batches: Buffer, how: WriteOptions): Promise<void> {
+  const { cursor } = how
   let start = 0
   while (start < batches.length) {
-    let end = runEnd(contents, batches, { start, lastOffset, cursor, segmentBytes })
+    let end = runEnd(contents, batches, start, how)
     const left = batches.length - start
     const splits = how.together && end < batches.length && left <= contents.config.segmentBytes
     if (end === start || splits) {
       cursor.moveTo(batches, start)
       await startSegmentFor(contents, cursor)
-      end = runEnd(contents, batches, { start, lastOffset, cursor, segmentBytes })
+      end = runEnd(contents, batches, start, how)
     }
-    const isWhole = start === 0 && end === batches.length
-    await writeRun(contents, isWhole ? batches : batches.subarray(start, end), how)
+    await writeRun(contents, batches.subarray(start, end), how)
     start = end
   }
 }
@@ -239,14 +260,14 @@ async function startSegmentFor(contents: LogContents, { baseOffset, lastOffset }
 function runEnd(
   contents: LogContents,
   batches: Buffer,
-  {
-    start,
-    lastOffset,
-    cursor,
-    segmentBytes,
-  }: { start: number; lastOffset: number; cursor: BatchCursor; segmentBytes: number },
+  start: number,
+  { together, lastOffset, cursor }: WriteOptions,
 ): number {
   const { config, environment } = contents
+  const segmentBytes = Math.min(
+    config.segmentBytes,
+    (together ? undefined : environment.segmentBytesMax) ?? config.segmentBytes,
+  )
   const { active } = contents.segments
   cursor.moveTo(batches, start)
   if (active.isOver(cursor, config, environment.clock.nowMs())) return start
@@ -264,21 +285,21 @@ function runEnd(
   return end
 }
 
-async function writeRun(
-  contents: LogContents,
-  run: Buffer,
-  { cursor, uncached }: { cursor: BatchCursor; uncached?: boolean },
-): Promise<void> {
+function writeRun(contents: LogContents, run: Buffer, { cursor, uncached }: WriteOptions): Pending {
+  const writing = contents.segments.active.write(run, uncached)
+  return writing ? writing.then(noteRun.bind(undefined, contents, run, cursor)) : noteRun(contents, run, cursor)
+}
+
+/** The run has just been written to the end of the active segment. */
+function noteRun(contents: LogContents, run: Buffer, cursor: BatchCursor): Pending {
   const { active } = contents.segments
-  const position = active.sizeBytes
-  await active.write(run, uncached)
-  let logEndOffset = contents.logEndOffset
-  forEachBatch(run, cursor, () => {
-    active.noteBatch(cursor, position + cursor.position, contents.config.indexIntervalBytes)
+  const position = active.sizeBytes - run.length
+  for (let at = 0; at < run.length; at += cursor.sizeBytes) {
+    cursor.moveTo(run, at)
+    active.noteBatch(cursor, position + at, contents.config.indexIntervalBytes)
     const aborted = contents.producers.apply(cursor)
     if (aborted) active.indexes.transactions.append(aborted)
-    logEndOffset = cursor.lastOffset + 1
-  })
-  contents.logEndOffset = logEndOffset
-  if (active.indexes.mustSpill) await active.indexes.spill()
+  }
+  if (run.length > 0) contents.logEndOffset = cursor.lastOffset + 1
+  return active.indexes.mustSpill ? active.indexes.spill() : undefined
 }

@@ -36,14 +36,23 @@ export class CallingThread {
 
   /** Runs it, and learns from how long it took. */
   run<T>(operation: () => T): T {
-    const beganMs = this.#clock.monotonicMs()
+    const beganMs = this.begin()
     try {
       return operation()
     } finally {
-      const endedMs = this.#clock.monotonicMs()
-      const tookMs = endedMs - beganMs
-      if (tookMs > QUICK_MS) this.#debtMs = this.#reckon(endedMs) + tookMs
+      this.end(beganMs)
     }
+  }
+
+  /** `begin` and `end` are `run` without a closure. */
+  begin(): number {
+    return this.#clock.monotonicMs()
+  }
+
+  end(beganMs: number): void {
+    const endedMs = this.#clock.monotonicMs()
+    const tookMs = endedMs - beganMs
+    if (tookMs > QUICK_MS) this.#debtMs = this.#reckon(endedMs) + tookMs
   }
 
   #reckon(nowMs: number): number {

@@ -141,7 +141,7 @@ test('a log is unchanged by a failed direct write, and recovers the append that 
   const batchAt = (baseOffset: number): Buffer =>
     buildBatch({ baseOffset, leaderEpoch: 0, records: [{ timestamp: 1n, key: null, value: data.subarray(0, MIB) }] })
   const log = await PartitionLog.open(options)
-  const append = (offset: number): Promise<unknown> =>
+  const append = async (offset: number): Promise<unknown> =>
     log.appendMirror(batchAt(offset), { leaderEpoch: 0, expectedEndOffset: offset, unawaited: true })
   await append(0)
   // More failures than there are buffers: each must return its own.

@@ -21,6 +21,13 @@ export interface LogFile {
    * there.
    */
   write(buffers: readonly Buffer[], position: number): Promise<void>
+  /**
+   * Writes in the calling thread, if that is expected to be quick. After false, a part may be there, and the caller must
+   * use `write`, which also reports any error.
+   */
+  tryWrite?(bytes: Buffer, position: number): boolean
+  /** The same for a read of bytes that were written lately. True if it has filled `buffer`. */
+  tryRead?(buffer: Buffer, position: number): boolean
   /** Like `write`, for bytes that will not be read soon: they may bypass the page cache. They still need `sync`. */
   writeUncached(bytes: Buffer, position: number): Promise<void>
   truncate(sizeBytes: number): Promise<void>

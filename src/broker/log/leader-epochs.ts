@@ -55,9 +55,9 @@ export class LeaderEpochs {
 
   /** Records that `epoch` begins at `startOffset`. Entries that contradict it, at the end of the list, go. */
   assign(epoch: number, startOffset: number): void {
-    assert(epoch >= 0 && startOffset >= 0, `epoch ${epoch} cannot start at ${startOffset}`)
     const latest = this.latest
     if (latest && latest.epoch === epoch && latest.startOffset <= startOffset) return
+    assert(epoch >= 0 && startOffset >= 0, `epoch ${epoch} cannot start at ${startOffset}`)
     this.#entries = this.#entries.filter(entry => entry.epoch < epoch && entry.startOffset < startOffset)
     this.#entries.push({ epoch, startOffset })
     this.#dirty = true
@@ -107,6 +107,10 @@ export class LeaderEpochs {
   endOffsetFor(requested: number, logEndOffset: number): EpochEnd {
     if (requested < 0) return { epoch: -1, endOffset: -1 }
     if (this.latest?.epoch === requested) return { epoch: requested, endOffset: logEndOffset }
+    return this.#endOfEarlier(requested)
+  }
+
+  #endOfEarlier(requested: number): EpochEnd {
     const higher = this.#entries.findIndex(entry => entry.epoch > requested)
     const next = this.#entries[higher]
     if (!next) return { epoch: -1, endOffset: -1 }

@@ -2,7 +2,8 @@
  * Reads whole batches from a log, by offset; PartitionLog calls it, any number of reads at a time and beside appends.
  */
 
-import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { BatchCursor, sharedCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { bytesBetween } from '../../kafka/protocol/batches/batch-layout.ts'
 import { abortedTransactions } from './batch-lookup.ts'
 import { isIntact } from './damage.ts'
 import type { LogContents } from './log-contents.ts'
@@ -49,6 +50,8 @@ const NOTHING = Buffer.alloc(0)
 const PLACES_MAX = 16
 /** So much at the end of a log was probably written lately, and lies in the system's cache. */
 const RECENT_BYTES = 1024 * 1024
+/** A reader that lacks more is not following the log end. */
+const LIVE_BYTES_MAX = 64 * 1024
 /** A log counts as having a reader for this long after a read. */
 const READER_MS = 30_000
 
@@ -58,11 +61,15 @@ interface Place {
   readonly position: number
 }
 
+interface KnownPlace extends Place {
+  readonly offset: number
+}
+
 const corrupt = ({ segment }: Place): CorruptSegment => new CorruptSegment(segment.file.path, segment.baseOffset)
 
 export class LogReader {
   readonly #contents: LogContents
-  #places = new Map<number, Place>()
+  #places: KnownPlace[] = []
   #placesAtRewrite = 0
   #lastReadMs = Number.NEGATIVE_INFINITY
 
@@ -73,6 +80,30 @@ export class LogReader {
   /** True if the log was read recently, so that new batches will probably be read too. */
   get isActive(): boolean {
     return this.#contents.environment.clock.monotonicMs() - this.#lastReadMs < READER_MS
+  }
+
+  /** Undefined unless the read continues an earlier one near the log end, and need not wait. `read` reports any error. */
+  tryRead(request: ReadRequest): ReadResult | undefined {
+    const { swapping, localStartOffset, logEndOffset, segments, environment } = this.#contents
+    const { offset, allocate = Buffer.allocUnsafe } = request
+    const place = this.#place(offset)
+    if (
+      swapping ||
+      request.withAborted ||
+      request.verify ||
+      offset < localStartOffset ||
+      place?.segment !== segments.active
+    )
+      return undefined
+    const { segment, position } = place
+    const available = segment.sizeBytes - position
+    if (available === 0 || available > Math.min(request.maxBytes, LIVE_BYTES_MAX) || !segment.file.tryRead)
+      return undefined
+    const bytes = allocate(available)
+    if (!segment.file.tryRead(bytes, position)) return undefined
+    this.#lastReadMs = environment.clock.monotonicMs()
+    const found = this.#batchesIn(bytes, place, request, Math.min(request.maxOffset, logEndOffset))
+    return found.records.length > 0 ? found : undefined
   }
 
   async read(request: ReadRequest): Promise<ReadResult> {
@@ -101,7 +132,16 @@ export class LogReader {
     const place = await this.#find(request.offset)
     if (!place) return nothing
     const bytes = await this.#readFrom(place, request)
-    const cursor = new BatchCursor()
+    const found = this.#batchesIn(bytes, place, request, bound)
+    const isEmpty = found.records.length === 0
+    if (isEmpty && request.minOneBatch && new BatchCursor().moveTo(bytes, 0) !== 'whole') throw corrupt(place)
+    if (!request.withAborted || isEmpty) return found
+    return { ...found, aborted: await abortedTransactions(this.#contents, request.offset, found.nextOffset) }
+  }
+
+  /** The whole batches below `bound`, of the bytes that were read at this place. */
+  #batchesIn(bytes: Buffer, place: Place, request: ReadRequest, bound: number): ReadResult & { kind: 'batches' } {
+    const cursor = sharedCursor
     let end = 0
     let nextOffset = request.offset
     while (end < bytes.length && cursor.moveTo(bytes, end) === 'whole' && cursor.lastOffset < bound) {
@@ -109,13 +149,10 @@ export class LogReader {
       end += cursor.sizeBytes
       nextOffset = cursor.lastOffset + 1
     }
-    if (end === 0 && request.minOneBatch && cursor.moveTo(bytes, 0) !== 'whole') throw corrupt(place)
     // A place that was found before a cut may lie anywhere now.
     if (end > 0 && this.#placesAtRewrite === this.#contents.rewrites)
-      this.#remember(nextOffset, { segment: place.segment, position: place.position + end })
-    const found = { kind: 'batches', records: bytes.subarray(0, end), nextOffset } as const
-    if (!request.withAborted || end === 0) return found
-    return { ...found, aborted: await abortedTransactions(this.#contents, request.offset, nextOffset) }
+      this.#remember({ offset: nextOffset, segment: place.segment, position: place.position + end })
+    return { kind: 'batches', records: bytesBetween(bytes, 0, end), nextOffset }
   }
 
   #assertLocal(offset: number): void {
@@ -136,19 +173,19 @@ export class LogReader {
   }
 
   #place(offset: number): Place | undefined {
-    if (this.#placesAtRewrite !== this.#contents.rewrites) this.#places.clear()
+    if (this.#placesAtRewrite !== this.#contents.rewrites) this.#places = []
     this.#placesAtRewrite = this.#contents.rewrites
-    return this.#places.get(offset)
+    const last = this.#places.at(-1)
+    return last?.offset === offset ? last : this.#places.findLast(place => place.offset === offset)
   }
 
-  #remember(offset: number, place: Place): void {
-    this.#places.delete(offset)
-    this.#places.set(offset, place)
+  #remember(place: KnownPlace): void {
+    const places = this.#places
+    if (places.at(-1)?.offset === place.offset) places.pop()
+    places.push(place)
     // A place below the log start offset would keep a deleted segment in memory.
-    for (const oldest of this.#places.keys()) {
-      if (this.#places.size <= PLACES_MAX && oldest > this.#contents.localStartOffset) break
-      this.#places.delete(oldest)
-    }
+    while (places.length > PLACES_MAX || (places[0] && places[0].offset <= this.#contents.localStartOffset))
+      places.shift()
   }
 
   /** At most `maxBytes`, but a whole first batch if that is asked for. */

@@ -3,6 +3,7 @@
  * here.
  */
 import assert from 'node:assert/strict'
+import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
 import { SerialQueue } from '../../core/async/serial-queue.ts'
 import { messageOf } from '../../core/errors.ts'
 import { CleaningAborted } from './cleaner/cleaning-plan.ts'
@@ -66,7 +67,7 @@ export class LogWriter {
   }
 
   /** A change that leaves the log as it was if it fails. */
-  change<T>(work: () => Promise<T>): Promise<T> {
+  change<T>(work: () => MaybePromise<T>): Promise<T> {
     return this.#queue.run(async () => {
       this.#assertUsable()
       try {
@@ -86,8 +87,22 @@ export class LogWriter {
    * Segments that it rolled are made durable in the background. Those of a tail wait for the next flush: during a
    * backfill, most of them are dropped before that, and a drop would have to wait for their flush.
    */
-  async append<T>(work: () => Promise<T>): Promise<T> {
-    const result = await this.change(work)
+  async append<T>(work: () => MaybePromise<T>): Promise<T> {
+    return this.#flushRolled(await this.change(work))
+  }
+
+  /** As `append`, but the result is a promise only if the work must wait, or fails. */
+  appendNow<T>(work: () => MaybePromise<T>): MaybePromise<T> {
+    if (this.#queue.length > 0 || this.#failure || this.#closed) return this.append(work)
+    const result = this.#queue.runNow(work, this.#rethrow)
+    return result instanceof Promise ? result.then((this.#flushRolled<T>).bind(this)) : this.#flushRolled(result)
+  }
+
+  readonly #rethrow = (error: unknown): never => {
+    throw this.#asLogError(error)
+  }
+
+  #flushRolled<T>(result: T): T {
     if (this.#contents.rolled.size > 0 && !this.#contents.isPartial) this.flush().catch(() => {})
     return result
   }
@@ -138,14 +153,16 @@ export class LogWriter {
    * Part of a change: lets an empty log begin at `baseOffset`, below its start, for `write`, whose first batch holds
    * the start. If the write fails the log is empty at its start again.
    */
-  readonly beginInsideBatch = async (baseOffset: number, write: () => Promise<void>): Promise<void> => {
+  readonly beginInsideBatch = async (baseOffset: number, write: () => Pending): Promise<void> => {
     const { logStartOffset } = this.#contents
     let failure: { error: unknown } | undefined
     await this.truncate({ logStartOffset, logEndOffset: baseOffset }, async () => {
       await startFullyAt(this.#contents, baseOffset)
-      await write().catch(error => {
-        failure = { error }
-      })
+      await Promise.resolve()
+        .then(write)
+        .catch(error => {
+          failure = { error }
+        })
       if (this.#contents.logEndOffset > logStartOffset) this.#contents.logStartOffset = logStartOffset
       else await startFullyAt(this.#contents, logStartOffset)
     })

@@ -113,6 +113,8 @@ interface Shared {
   syncs: number
 }
 
+type Transfer = (descriptor: number, bytes: Buffer, offset: number, length: number, position: number) => number
+
 class NodeFile implements LogFile, Reopenable {
   readonly path: string
   listed = false
@@ -159,6 +161,29 @@ class NodeFile implements LogFile, Reopenable {
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {
     return this.#use(descriptor => this.#writeCached(descriptor, buffers, position))
+  }
+
+  tryWrite(bytes: Buffer, position: number): boolean {
+    return this.#tryNow(fs.writeSync, bytes, position)
+  }
+
+  tryRead(buffer: Buffer, position: number): boolean {
+    return this.#tryNow(fs.readSync, buffer, position)
+  }
+
+  #tryNow(call: Transfer, bytes: Buffer, position: number): boolean {
+    const { open, callingThread } = this.#shared
+    const descriptor = this.#descriptor
+    if (this.#closed || descriptor === undefined || !callingThread.allows(bytes.length)) return false
+    const beganMs = callingThread.begin()
+    try {
+      return call(descriptor, bytes, 0, bytes.length, position) === bytes.length
+    } catch {
+      return false
+    } finally {
+      callingThread.end(beganMs)
+      open.touch(this)
+    }
   }
 
   /**

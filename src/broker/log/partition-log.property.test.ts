@@ -191,7 +191,7 @@ class Run {
       unawaited: true,
     })
     this.failed.push(bytes)
-    const survives = appended.then(async () => {
+    const survives = Promise.resolve(appended).then(async () => {
       this.model.append(bytes)
       await this.log.flush()
     })
@@ -210,7 +210,7 @@ class Run {
       const bytes = this.batches(expectedEndOffset)
       const append = this.log.appendMirror(bytes, { leaderEpoch: this.epoch, expectedEndOffset })
       this.failed.push(bytes)
-      await append.catch(error => ok(error instanceof LogError, String(error)))
+      await Promise.resolve(append).catch(error => ok(error instanceof LogError, String(error)))
       this.model.append(bytes)
       this.model.truncateToSurvivors(this.log.logEndOffset)
       await this.log.flush().catch(error => ok(error instanceof LogError, String(error)))

@@ -42,7 +42,7 @@ const batch = (input: Partial<BatchInput> & { count?: number; size?: number; tim
   })
 
 const lead = (log: PartitionLog, bytes: Buffer, leaderEpoch = 0) => log.appendAsLeader(bytes, { leaderEpoch })
-const mirror = (log: PartitionLog, bytes: Buffer, leaderEpoch = 0) =>
+const mirror = async (log: PartitionLog, bytes: Buffer, leaderEpoch = 0) =>
   log.appendMirror(bytes, { leaderEpoch, expectedEndOffset: log.logEndOffset })
 const read = (log: PartitionLog, offset: number, more: { maxBytes?: number; minOneBatch?: boolean } = {}) =>
   log.read({ offset, maxBytes: more.maxBytes ?? 1e6, maxOffset: 1e15, minOneBatch: more.minOneBatch ?? true })
@@ -69,7 +69,7 @@ test('a mirror append is a compare-and-set on the log end', async () => {
   const log = await openLog()
   await mirror(log, batch({ baseOffset: 10 }))
   const stale = log.appendMirror(batch({ baseOffset: 12 }), { leaderEpoch: 0, expectedEndOffset: 10 })
-  await rejects(stale, { kind: 'conflict' })
+  await rejects(Promise.resolve(stale), { kind: 'conflict' })
   strictEqual(log.logEndOffset, 11)
 })
 

@@ -3,6 +3,7 @@
  * beside it.
  */
 
+import type { MaybePromise } from '../../core/async/maybe-promise.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { RetentionEvidence } from '../../core/vocabulary/evidence.ts'
 import type { BatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
@@ -107,6 +108,11 @@ export class PartitionLog {
     return this.#contents.segments.sizeBytes
   }
 
+  /** True if it has no batch, not even below the log start offset or on another broker. */
+  get isEmpty(): boolean {
+    return this.#contents.isEmpty
+  }
+
   /** Why this log accepts nothing any more; undefined while it is well. */
   get failure(): LogError | undefined {
     return this.#writer.failure
@@ -148,11 +154,17 @@ export class PartitionLog {
    */
   appendMirror(
     batches: Buffer,
-    options: { leaderEpoch: number; expectedEndOffset: number; unawaited?: boolean },
-  ): Promise<Appended> {
+    {
+      leaderEpoch,
+      expectedEndOffset,
+      unawaited,
+    }: { leaderEpoch: number; expectedEndOffset: number; unawaited?: boolean },
+  ): MaybePromise<Appended> {
     const { beginInsideBatch: beginInside } = this.#writer
-    const uncached = options.unawaited === true && !this.#reader.isActive
-    return this.#writer.append(() => appendMirror(this.#contents, batches, { ...options, uncached, beginInside }))
+    const uncached = unawaited === true && !this.#reader.isActive
+    return this.#writer.appendNow(() =>
+      appendMirror(this.#contents, batches, { leaderEpoch, expectedEndOffset, uncached, beginInside }),
+    )
   }
 
   /** Appends batches of the leader as they are, epochs included; otherwise like `appendMirror`. */
@@ -168,6 +180,11 @@ export class PartitionLog {
 
   read(request: ReadRequest): Promise<ReadResult> {
     return this.#reader.read(request)
+  }
+
+  /** The result of `read`, if it needs no wait. */
+  tryRead(request: ReadRequest): ReadResult | undefined {
+    return this.#reader.tryRead(request)
   }
 
   /** First record at or after the log start with at least this timestamp. */

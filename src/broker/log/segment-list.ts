@@ -14,8 +14,7 @@ export class SegmentList {
   /** The one that appends go to. */
   get active(): Segment {
     const last = this.#segments.at(-1)
-    assert(last, 'a log has at least one segment')
-    return last
+    return last ?? assert.fail('a log has at least one segment')
   }
 
   get first(): Segment {

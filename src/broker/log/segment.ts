@@ -1,5 +1,6 @@
 /** One segment: a log file with its indexes. PartitionLog owns the list of them; appends go to the last one only. */
 
+import type { Pending } from '../../core/async/maybe-promise.ts'
 import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import { HEADER_BYTES } from '../../kafka/protocol/batches/batch-layout.ts'
 import { crc32c } from '../../kafka/protocol/batches/crc32c.ts'
@@ -102,7 +103,13 @@ export class Segment {
    * Writes bytes at the end. On failure the segment is as before. Call `noteBatch` for each batch once this has
    * settled.
    */
-  async write(bytes: Buffer, uncached = false): Promise<void> {
+  write(bytes: Buffer, uncached = false): Pending {
+    if (this.#torn || !this.file.tryWrite?.(bytes, this.#sizeBytes)) return this.#writeAndWait(bytes, uncached)
+    this.#sizeBytes += bytes.length
+    return undefined
+  }
+
+  async #writeAndWait(bytes: Buffer, uncached: boolean): Promise<void> {
     if (this.#torn) await this.truncateTorn()
     this.#torn = true
     try {

@@ -1,7 +1,7 @@
 /** Reads the partitions of one Fetch request, and waits up to `maxWaitMs` for data. */
 import type { Clock } from '../../core/async/clock.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { boundOf, type FetchQuery, ofFollower, type PartitionSource } from './fetch-query.ts'
+import { boundOf, type FetchQuery, type FetchTarget, ofFollower, type PartitionSource } from './fetch-query.ts'
 import { awaitNews } from './fetch-wait.ts'
 import { type FetchedPartition, isReplay, type PartitionRead, readPartition, refusedFetch } from './read-partition.ts'
 import { TURN_BYTES_MAX } from './tail/replay-turns.ts'
@@ -61,7 +61,16 @@ async function readAll(
   let bytesLeft = query.bytesMax
   let bytesInFlight = 0
   let atLeastOneBatch = true
-  for (const [index, target] of query.targets.entries()) {
+  const count = (bytes: number): void => {
+    if (bytes === 0) return
+    atLeastOneBatch = false
+    bytesLeft = clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
+  }
+  const { followerSegments: segments } = source
+  const keep = (index: number, reading: Promise<PartitionRead>): Promise<PartitionRead> =>
+    reading.then(read => (reads[index] = read))
+  for (let index = 0; index < query.targets.length; index++) {
+    const target = query.targets[index] as FetchTarget
     const known = before?.[index]
     if (known && isAsItWas(known, query)) {
       reads[index] = known
@@ -70,17 +79,24 @@ async function readAll(
     const { partitionBytesMax } = target
     const fits = !atLeastOneBatch && bytesInFlight + partitionBytesMax <= bytesLeft && inFlight.length < READS_MAX
     if (inFlight.length > 0 && !fits) {
-      const bytes = bytesOf(await Promise.all(inFlight.splice(0)))
+      count(bytesOf(await Promise.all(inFlight.splice(0))))
       bytesInFlight = 0
-      if (bytes > 0) atLeastOneBatch = false
-      bytesLeft = bytes > 0 && clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
     }
     const bytesMax = Math.min(bytesLeft, partitionBytesMax)
-    const reading = readPartition(source, target, { query, bytesMax, atLeastOneBatch, recordsProgress: !before })
+    const reading = readPartition(source, target, {
+      query,
+      bytesMax,
+      atLeastOneBatch,
+      recordsProgress: !before,
+      segments,
+    })
     if (reading instanceof Promise) {
-      inFlight.push(reading.then(read => (reads[index] = read)))
+      inFlight.push(keep(index, reading))
       bytesInFlight += Math.max(0, bytesMax)
-    } else reads[index] = reading
+    } else {
+      reads[index] = reading
+      count(reading.result.records.length)
+    }
   }
   if (inFlight.length > 0) await Promise.all(inFlight)
   return reads

@@ -26,8 +26,10 @@ async function openMirror() {
   const bench = new PartitionBench()
   const partition = await bench.open({ assignment: { leaderEpoch: EPOCH } })
   const mirror = new MirrorWriter(partition, bench)
-  const append = (batches: Buffer, endOffset = mirror.state().logEndOffset) =>
-    mirror.append(batches, { endOffset, leaderEpoch: EPOCH })
+  const append = async (batches: Buffer, endOffset = mirror.state().logEndOffset) => {
+    await mirror.append(batches, { endOffset, leaderEpoch: EPOCH })
+    return mirror.state()
+  }
   const batches = async (offset: number) => {
     const request = { offset, maxBytes: 1 << 20, maxOffset: Number.MAX_SAFE_INTEGER, minOneBatch: true }
     const read = await partition.log.read(request)

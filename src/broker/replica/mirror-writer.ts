@@ -3,6 +3,7 @@
  * transactions when the mirror stops.
  */
 import type { Clock } from '../../core/async/clock.ts'
+import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
 import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import type { LostRange } from '../../core/vocabulary/lost-range.ts'
 import { isAmong, type TransactionId } from '../../core/vocabulary/transaction-id.ts'
@@ -66,11 +67,10 @@ export class MirrorWriter {
 
   state(): MirrorState {
     const { log, highWatermark, lastStableOffset, leaderEpoch, isHeldBack, visibleEnd } = this.#partition
-    const { logStartOffset, logEndOffset, sizeBytes } = log
+    const { logStartOffset, logEndOffset, isEmpty } = log
     const { isPartial, startOffset } = log.tail
     // The brokers compact what this node has dropped.
     const cleanedOffset = isPartial && this.#partition.settings.compacts ? startOffset : log.cleaning.cleanedOffset
-    const isEmpty = sizeBytes === 0 && !isPartial
     const state: MirrorState = {
       logStartOffset,
       logEndOffset,
@@ -90,8 +90,11 @@ export class MirrorWriter {
         lostRange: asLost(missingRange),
       })
     const { isr, effectiveMinIsr: required } = this.#partition
-    if (isr.length >= required) return state
-    const { followerEnds, assignment } = this.#partition
+    return isr.length >= required ? state : this.#underMinIsr(state)
+  }
+
+  #underMinIsr(state: MirrorState): MirrorState {
+    const { isr, effectiveMinIsr: required, followerEnds, assignment, visibleEnd } = this.#partition
     const replicatedEnd = Math.min(...assignment.isr.map(id => followerEnds.get(id) ?? visibleEnd))
     return { ...state, underMinIsr: { inSync: isr.length, required, replicatedEnd } }
   }
@@ -100,24 +103,28 @@ export class MirrorWriter {
    * Appends whole verified batches with their offsets, restamping the leader epoch in place. Not durable yet: flushed
    * soon in the background, or by `flush`. `leaderEpoch` is the epoch that the caller writes under.
    */
-  append(
-    batches: Buffer,
-    expected: { readonly endOffset: number; readonly leaderEpoch: number },
-  ): Promise<MirrorState> {
-    const append = () => this.#append(batches, expected)
-    return this.#partition.tails?.limit.whenRoom(this.#partition, batches.length, append) ?? append()
+  append(batches: Buffer, expected: { readonly endOffset: number; readonly leaderEpoch: number }): MaybePromise<void> {
+    const { tails, writes } = this.#partition
+    const append = (): MaybePromise<void> => this.#append(batches, expected)
+    if (!tails) return writes.runNow(append, this.#reportFailure)
+    return tails.limit.whenRoom(this.#partition, batches.length, () => writes.runNow(append, this.#reportFailure))
   }
 
-  #append(batches: Buffer, expected: Parameters<MirrorWriter['append']>[1]): Promise<MirrorState> {
-    return this.#write(async () => {
-      this.#expectEpoch(expected.leaderEpoch)
-      await this.#partition.log.appendMirror(batches, {
-        leaderEpoch: expected.leaderEpoch,
-        expectedEndOffset: expected.endOffset,
-        unawaited: this.#partition.assignment.replicas.length === 1 && this.#partition.waiting === 0,
-      })
-      this.#partition.appended(batches.length)
+  #append(batches: Buffer, expected: Parameters<MirrorWriter['append']>[1]): MaybePromise<void> {
+    const partition = this.#partition
+    partition.assertAvailable()
+    this.#expectEpoch(expected.leaderEpoch)
+    const appended = partition.log.appendMirror(batches, {
+      leaderEpoch: expected.leaderEpoch,
+      expectedEndOffset: expected.endOffset,
+      unawaited: partition.assignment.replicas.length === 1 && partition.waiting === 0,
     })
+    return appended instanceof Promise ? appended.then(this.#appended.bind(this, batches)) : this.#appended(batches)
+  }
+
+  #appended({ length }: Buffer): void {
+    this.#partition.appended(length)
+    this.#context.flushSoon(this.#partition)
   }
 
   /**
@@ -188,8 +195,8 @@ export class MirrorWriter {
   }
 
   /** Call it before the producers are read or a batch is appended. Rejects with PartitionUnavailable. */
-  async completeProducers(): Promise<void> {
-    await this.#partition.tails?.completeProducers(this.#partition)
+  completeProducers(): Pending {
+    return this.#partition.tails?.completeProducers(this.#partition)
   }
 
   openTransactions(): readonly OpenTransaction[] {
@@ -238,7 +245,7 @@ export class MirrorWriter {
 
   /** Resolves when everything appended before the call is on disk. */
   flush(): Promise<void> {
-    return this.#reportingFailure(() => this.#partition.log.flush())
+    return this.#partition.log.flush().catch(this.#reportFailure)
   }
 
   /** With an offset gap at the end of the log, no consumer could reach that end, and no follower could join the ISR. */
@@ -326,19 +333,15 @@ export class MirrorWriter {
   async #write(operation: () => Promise<void>): Promise<MirrorState> {
     return await this.#partition.writes.run(async () => {
       this.#partition.assertAvailable()
-      await this.#reportingFailure(operation)
+      await operation().catch(this.#reportFailure)
       this.#context.flushSoon(this.#partition)
       return this.state()
     })
   }
 
-  async #reportingFailure(operation: () => Promise<void>): Promise<void> {
-    try {
-      await operation()
-    } catch (error) {
-      if (isStorageFailure(error)) this.#context.storageFailed(this.#partition, error)
-      throw error
-    }
+  readonly #reportFailure = (error: unknown): never => {
+    if (isStorageFailure(error)) this.#context.storageFailed(this.#partition, error)
+    throw error
   }
 
   #expectEpoch(leaderEpoch: number): void {

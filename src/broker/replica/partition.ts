@@ -138,7 +138,11 @@ export class Partition extends Replica {
 
   /** Undefined unless the follower fetches what this node has dropped. */
   followerRead(follower: number, offset: number): FollowerRead | undefined {
-    return this.tails?.followerRead(this, { follower, offset, onRead: () => this.changed() })
+    return this.tails?.followerRead(this, { follower, offset, onRead: this.#onRead })
+  }
+
+  readonly #onRead = (): void => {
+    this.changed()
   }
 
   /** Why the high watermark cannot advance until the operator acts, with the remedy. Undefined if it can. */
@@ -266,7 +270,7 @@ export class Partition extends Replica {
 
   /** Lockstep nodes can all be lost at once, so a record that only they have is not committed. */
   get #lacksKafkaBroker(): boolean {
-    return this.assignment.replicas.length > 1 && this.#replicas.kafkaBrokers.length === 0
+    return this.assignment.replicas.length > 1 && !this.isr.some(this.#context.isKafkaBroker, this.#context)
   }
 
   #advanceHighWatermark(): boolean {

@@ -1,6 +1,9 @@
 /** Reads one partition for a fetch, with Kafka's checks of epochs and offsets; fetch-from-log.ts calls it. */
 import assert from 'node:assert/strict'
+import type { MaybePromise } from '../../core/async/maybe-promise.ts'
+import type { Mutable } from '../../core/mutable.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import type { ReadRequest, ReadResult } from '../log/log-reader.ts'
 import {
   boundOf,
   type FetchQuery,
@@ -37,6 +40,7 @@ interface ReadLimits {
   readonly atLeastOneBatch: boolean
   /** True for the first read of a request, which records a follower's position. */
   readonly recordsProgress: boolean
+  readonly segments: PartitionSource['followerSegments']
 }
 
 const EMPTY = Buffer.alloc(0)
@@ -48,7 +52,7 @@ export interface PartitionRead {
 }
 
 /**
- * Never fails: an error is part of the result. Synchronous if there are no new records, as in most reads of a session.
+ * Never fails: an error is part of the result. Synchronous for a reader that follows the log end.
  */
 export function readPartition(
   source: PartitionSource,
@@ -72,16 +76,24 @@ export function readPartition(
     const snapshot = snapshotOf(partition, target, { query: limits.query, led })
     if (diverging) return { result: { ...responseOf(snapshot, limits.query), divergingEpoch: diverging }, snapshot }
     const dropped = led?.followerRead(limits.query.replicaId, target.fetchOffset)
-    if (dropped) return readDropped(dropped, { snapshot, target }, { ...limits, segments: source.followerSegments })
+    if (dropped) return readDropped(dropped, { snapshot, target }, limits)
     if (target.fetchOffset >= snapshot.bound) return { result: responseOf(snapshot, limits.query), snapshot }
-    return read(snapshot, target, { ...limits, segments: source.followerSegments }).then(
-      result => ({ result, snapshot }),
-      error => failed(source, partition, error),
-    )
+    const result = read(snapshot, target, limits)
+    return result instanceof Promise ? awaitRead(source, snapshot, result) : { result, snapshot }
   } catch (error) {
     return failed(source, partition, error)
   }
 }
+
+const awaitRead = (
+  source: PartitionSource,
+  snapshot: ReadSnapshot,
+  reading: Promise<FetchedPartition>,
+): Promise<PartitionRead> =>
+  reading.then(
+    result => ({ result, snapshot }),
+    error => failed(source, snapshot.partition, error),
+  )
 
 /** True if a consumer fetches records that only the Kafka brokers have. */
 export function isReplay(source: PartitionSource, query: FetchQuery): boolean {
@@ -105,13 +117,11 @@ function failed(source: PartitionSource, partition: Replica | undefined, error: 
   return refused(errorCode)
 }
 
-type SegmentLimits = ReadLimits & { readonly segments: PartitionSource['followerSegments'] }
-
 /** For a follower below the tail. Throws PartitionUnavailable. */
 function readDropped(
   dropped: FollowerRead,
   { snapshot, target }: { readonly snapshot: ReadSnapshot; readonly target: FetchTarget },
-  limits: SegmentLimits,
+  limits: ReadLimits,
 ): PartitionRead {
   const { fetchOffset: offset, lastFetchedEpoch: epoch } = target
   const result = responseOf(snapshot, limits.query)
@@ -123,31 +133,49 @@ function readDropped(
   return { result: { ...result, records: forFollower(step.records, snapshot, limits) }, snapshot }
 }
 
-async function read(snapshot: ReadSnapshot, target: FetchTarget, limits: SegmentLimits): Promise<FetchedPartition> {
+function read(snapshot: ReadSnapshot, target: FetchTarget, limits: ReadLimits): MaybePromise<FetchedPartition> {
   const { partition, bound } = snapshot
-  const { fetchOffset } = target
-  const response = responseOf(snapshot, limits.query)
-  if (limits.bytesMax <= 0 && !limits.atLeastOneBatch) return response
+  const { fetchOffset: offset } = target
+  const { query, bytesMax, atLeastOneBatch } = limits
+  const response = responseOf(snapshot, query)
+  if (bytesMax <= 0 && !atLeastOneBatch) return response
   // A broker returns a whole batch whatever the limit is, and the rest of a response may have no room for it.
-  const isRest = !limits.atLeastOneBatch && limits.bytesMax < target.partitionBytesMax
-  if (isRest && fetchOffset < partition.log.tail.startOffset) return response
-  const withAborted = response.abortedTransactions !== null
-  const within = { ...limits, bytesMax: Math.min(limits.bytesMax, segmentBytesOf(partition, limits)) }
-  const found = await readWithin(partition, within, { offset: fetchOffset, maxOffset: bound, withAborted })
-  if (!found) return response
-  // The log start may have moved since.
-  if (found.kind === 'offset-out-of-range') throw outOfRange(partition, fetchOffset)
-  const { records, aborted = [] } = found
-  if (!ofFollower(limits.query)) return { ...response, records, abortedTransactions: withAborted ? aborted : null }
-  return { ...response, records: forFollower(records, snapshot, limits) }
+  const isRest = !atLeastOneBatch && bytesMax < target.partitionBytesMax
+  if (isRest && offset < partition.log.tail.startOffset) return response
+  const found = readWithin(partition, query.memory, {
+    offset,
+    maxOffset: bound,
+    maxBytes: Math.max(0, Math.min(bytesMax, segmentBytesOf(partition, limits))),
+    minOneBatch: atLeastOneBatch,
+    withAborted: response.abortedTransactions !== null,
+    // A follower that catches up reads old data, and would retry a corrupt batch forever.
+    verify: ofFollower(query) && offset < partition.highWatermark,
+    allocate: query.memory?.allocate ?? Buffer.allocUnsafe,
+  })
+  if (found instanceof Promise) return found.then(withRecords.bind(undefined, response, snapshot, limits))
+  return withRecords(response, snapshot, limits, found)
 }
 
-const segmentBytesOf = (partition: Replica, { query, segments }: SegmentLimits): number =>
+function withRecords(
+  response: Mutable<FetchedPartition>,
+  snapshot: ReadSnapshot,
+  limits: ReadLimits,
+  found: ReadResult | undefined,
+): FetchedPartition {
+  if (!found) return response
+  // The log start may have moved since.
+  if (found.kind === 'offset-out-of-range') throw outOfRange(snapshot.partition, snapshot.fetchOffset)
+  response.records = ofFollower(limits.query) ? forFollower(found.records, snapshot, limits) : found.records
+  response.abortedTransactions &&= found.aborted ?? []
+  return response
+}
+
+const segmentBytesOf = (partition: Replica, { query, segments }: ReadLimits): number =>
   ofFollower(query)
     ? (segments?.bytesMax(partition.topic, query.replicaId) ?? partition.settings.segmentBytes)
     : Number.MAX_SAFE_INTEGER
 
-function forFollower(records: Buffer, { partition, fetchOffset }: ReadSnapshot, limits: SegmentLimits): Buffer {
+function forFollower(records: Buffer, { partition, fetchOffset }: ReadSnapshot, limits: ReadLimits): Buffer {
   const segmentBytes = segmentBytesOf(partition, limits)
   if (records.length > segmentBytes) {
     limits.segments?.onTooLarge(partition.topic, records.length, limits.query.replicaId)
@@ -161,21 +189,28 @@ function forFollower(records: Buffer, { partition, fetchOffset }: ReadSnapshot, 
 }
 
 /** undefined if there is no memory for what would be read. */
-async function readWithin(
+function readWithin(
   partition: Replica,
-  { query, bytesMax, atLeastOneBatch }: ReadLimits,
-  range: { readonly offset: number; readonly maxOffset: number; readonly withAborted: boolean },
-) {
-  const maxBytes = Math.max(0, bytesMax)
+  memory: FetchQuery['memory'],
+  request: ReadRequest,
+): ReadResult | Promise<ReadResult | undefined> {
+  const found = memory?.hasRoom(request.maxBytes) === false ? undefined : partition.log.tryRead(request)
+  if (found?.kind === 'batches') memory?.hold(found.records.length)
+  return found ?? reserveAndRead(partition, memory, request)
+}
+
+async function reserveAndRead(
+  partition: Replica,
+  memory: FetchQuery['memory'],
+  request: ReadRequest,
+): Promise<ReadResult | undefined> {
+  const { offset, maxBytes } = request
   const { tail, sizeBytes } = partition.log
-  const settle = await query.memory?.reserve(range.offset < tail.startOffset ? maxBytes : Math.min(maxBytes, sizeBytes))
-  if (query.memory && !settle) return undefined
+  const settle = await memory?.reserve(offset < tail.startOffset ? maxBytes : Math.min(maxBytes, sizeBytes))
+  if (memory && !settle) return undefined
   let readBytes = 0
   try {
-    const memory = query.memory ? { allocate: query.memory.allocate } : {}
-    // A follower that catches up reads old data, and would retry a corrupt batch forever.
-    const verify = ofFollower(query) && range.offset < partition.highWatermark
-    const found = await partition.whole.read({ ...range, ...memory, maxBytes, verify, minOneBatch: atLeastOneBatch })
+    const found = await partition.whole.read(request)
     if (found.kind === 'batches') readBytes = found.records.length
     return found
   } finally {
@@ -227,7 +262,8 @@ function snapshotOf(
 }
 
 function responseOf(snapshot: ReadSnapshot, query: FetchQuery): FetchedPartition {
-  assert(snapshot.highWatermark >= snapshot.logStartOffset, 'a log start above the high watermark fails followers')
+  if (snapshot.highWatermark < snapshot.logStartOffset)
+    assert.fail('a log start above the high watermark fails followers')
   return {
     errorCode: ErrorCode.NONE,
     highWatermark: snapshot.highWatermark,

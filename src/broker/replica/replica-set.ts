@@ -148,13 +148,12 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
 
   lookupForFollower(target: FetchTarget, query: FetchQuery): Partition {
     const { topicId, partition } = target
-    const key = replicaKey(topicId, partition)
     const led = this.#hosted.available(topicId, partition)
-    this.#peers?.guard.checkFetch(key, { target, follower: followerOf(query), led })
+    this.#peers?.guard.checkFetch(target, followerOf(query), led)
     // The guard may have taken the partition offline.
     return (
       this.#hosted.available(topicId, partition) ??
-      this.#hosted.leader(key, led !== undefined || this.#knows(topicId, partition))
+      this.#hosted.leader(replicaKey(topicId, partition), led !== undefined || this.#knows(topicId, partition))
     )
   }
 

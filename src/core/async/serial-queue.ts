@@ -1,7 +1,14 @@
 /** Runs asynchronous jobs one at a time in the order given; a failed job rejects its own caller and nobody else. */
+import type { MaybePromise } from './maybe-promise.ts'
 export class SerialQueue {
   #tail: Promise<unknown> = Promise.resolve()
   #waiting = 0
+  /** True while a job runs that `runNow` has started. It gets a promise only if another must wait for it. */
+  #isTaken = false
+  #onLeft: (() => void) | undefined
+  #onError: ((error: unknown) => unknown) | undefined
+  /** They serve all such jobs. */
+  #handlers: Handlers | undefined
   readonly #ended = () => {
     this.#waiting--
   }
@@ -13,13 +20,62 @@ export class SerialQueue {
 
   run<T>(job: () => Promise<T> | T): Promise<T> {
     this.#waiting++
-    const result = this.#tail.then(job)
+    const result = this.#last().then(job)
     this.#tail = result.then(this.#ended, this.#ended)
     return result
   }
 
+  /**
+   * Like `run`, but an idle queue starts the job at once. If that does not wait or fail, the result is no promise. The
+   * job's turn includes `onError`, which takes the job's error. Never throws.
+   */
+  runNow<T>(job: () => MaybePromise<T>, onError: (error: unknown) => MaybePromise<T>): MaybePromise<T> {
+    if (this.#waiting > 0) return this.#runLater(job, onError)
+    this.#waiting++
+    this.#isTaken = true
+    let result: MaybePromise<T>
+    try {
+      result = job()
+    } catch (error) {
+      result = Promise.reject(error)
+    }
+    if (!(result instanceof Promise)) return this.#leave(result)
+    this.#onError = onError
+    this.#handlers ??= this.#createHandlers()
+    return result.then(this.#handlers.resolved, this.#handlers.rejected) as Promise<T>
+  }
+
   /** Resolves when everything queued so far has ended. */
   async idle(): Promise<void> {
-    await this.#tail
+    await this.#last()
+  }
+
+  #runLater<T>(job: () => MaybePromise<T>, onError: (error: unknown) => MaybePromise<T>): Promise<T> {
+    return this.run(() => Promise.resolve().then(job).catch(onError))
+  }
+
+  #createHandlers(): Handlers {
+    return {
+      resolved: value => this.#leave(value),
+      rejected: error =>
+        Promise.reject(error)
+          .catch(this.#onError)
+          .finally(() => this.#leave(undefined)),
+    }
+  }
+
+  #last(): Promise<unknown> {
+    if (this.#isTaken && !this.#onLeft) this.#tail = new Promise<void>(resolve => (this.#onLeft = resolve))
+    return this.#tail
+  }
+
+  #leave<T>(result: T): T {
+    this.#waiting--
+    this.#isTaken = false
+    this.#onLeft?.()
+    this.#onLeft = undefined
+    return result
   }
 }
+
+type Handlers = Readonly<Record<'resolved' | 'rejected', (outcome: unknown) => unknown>>

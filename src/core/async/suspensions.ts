@@ -9,6 +9,7 @@ const SUSPENSIONS_MAX = 16
 export class Suspensions {
   readonly #clock: Clock
   #wallAheadMs: number
+  #checkedMs = Number.NEGATIVE_INFINITY
   #seen: { readonly atMs: number; readonly forMs: number }[] = []
 
   constructor(clock: Clock) {
@@ -22,7 +23,13 @@ export class Suspensions {
     const wallAheadMs = this.#clock.nowMs() - atMs
     const forMs = wallAheadMs - this.#wallAheadMs
     this.#wallAheadMs = wallAheadMs
+    this.#checkedMs = atMs
     if (forMs >= SUSPENSION_MS_MIN) this.#seen = [...this.#seen, { atMs, forMs }].slice(-SUSPENSIONS_MAX)
+  }
+
+  /** One check serves all who note the same time. */
+  checkSince(notedMs: number): void {
+    if (this.#checkedMs <= notedMs) this.check()
   }
 
   /** How long the machine has been suspended since this monotonic time. */

@@ -17,6 +17,9 @@ function lagging(stored: readonly (typeof OLD)[]) {
   let replayed = stored.slice(0, 1)
   const failures: string[] = []
   const desired = {
+    get version() {
+      return replayed.length
+    },
     sourceEpochs: () => ({ ranges: replayed, ledEpochs: [0] }),
     gapState: () => undefined,
     mirrorsOfTopic: () => [],

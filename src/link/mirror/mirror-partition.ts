@@ -2,18 +2,22 @@
 
 import { Backoff } from '../../core/async/backoff.ts'
 import type { Clock } from '../../core/async/clock.ts'
+import type { MaybePromise } from '../../core/async/maybe-promise.ts'
 import type { Random } from '../../core/async/random.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import { bytesBetween } from '../../kafka/protocol/batches/batch-layout.ts'
 import { committedBatches } from '../../kafka/protocol/batches/committed-batches.ts'
 import {
+  type AppendResult,
   type EpochEnd,
   type FetchedBatches,
   type FetchPosition,
   type FetchSink,
   type IsolationLevel,
   type MirrorLog,
+  type MirrorLogState,
   type SinkDecision,
   SourceError,
   type TransientFetchError,
@@ -21,9 +25,9 @@ import {
 import type { CutRange } from '../state/cut-visibility.ts'
 import type { IncidentKind } from '../state/records/mirror-history.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
-import { GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
+import { type Admission, GapGuard, type GapGuardOptions } from './gaps/gap-guard.ts'
 import { NoRoomForMarkers } from './gaps/gap-incidents.ts'
-import { appendBatches, DeferredAppend, FatalAppend } from './partition/append-batches.ts'
+import { assertAppended, DeferredAppend, FatalAppend } from './partition/append-batches.ts'
 import { divergenceOf, tailDivergence } from './partition/divergence-point.ts'
 import type { EpochLedger } from './partition/epoch-ledger.ts'
 import type { LogStartTrail } from './partition/log-start-trail.ts'
@@ -38,7 +42,7 @@ import {
   truncateToSource,
 } from './partition/repairs.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
-import { type VerifiedBatches, verifyBatches } from './partition/verify-batches.ts'
+import { type VerifyContext, verifyBatches } from './partition/verify-batches.ts'
 import { blockedReason, type TransientTopicError } from './transient-errors.ts'
 
 /** The callbacks from a partition to its topic. */
@@ -85,6 +89,15 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   /** Names the topic. */
   readonly logger: Logger
 }
+
+/** A verified response on its way into the log. */
+interface Arrival extends Admission {
+  /** The response, without the batches that the progress gate holds back. */
+  readonly batches: FetchedBatches
+  readonly context: VerifyContext
+}
+
+type Step<T> = (this: MirrorPartition, arrival: Arrival, result: T) => MaybePromise<SinkDecision>
 
 /** How long a source partition must appear empty before the mirror skips to its log start offset. */
 const emptyMs = 5000
@@ -171,11 +184,15 @@ export class MirrorPartition implements FetchSink {
     return divergence === undefined ? 'continue' : this.#truncated(divergence)
   }
 
-  async onBatches(response: FetchedBatches): Promise<SinkDecision> {
-    const { log, copies, ledger, metrics, gate, clock } = this.#options
+  /** Each step calls the next. A response needs a promise only from the first step on that has to wait. */
+  onBatches(response: FetchedBatches): MaybePromise<SinkDecision> {
     if (this.#stopped) return 'stop'
-    const foreign = await this.#foreignTail()
-    if (foreign) return foreign
+    const reclaiming = this.#options.log.reclaim()
+    return reclaiming?.then(this.#verify.bind(this, response), this.#delayed.bind(this)) ?? this.#verify(response)
+  }
+
+  #verify(response: FetchedBatches): MaybePromise<SinkDecision> {
+    const { log, copies, ledger, metrics, gate, clock } = this.#options
     const before = log.state()
     if (before.lostRange) return this.#returnToBrokers(response)
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
@@ -184,7 +201,7 @@ export class MirrorPartition implements FetchSink {
     const admitted = gate.admitted(response)
     if (!admitted) {
       const { retryAfterMs, reason } = gate.wait(response.records, clock.monotonicMs())
-      this.#responded(response)
+      this.#responded(response, before)
       metrics.transientError = reason
       return { retryAfterMs }
     }
@@ -199,36 +216,96 @@ export class MirrorPartition implements FetchSink {
     const logEndOffset = context.logIsEmpty ? undefined : before.logEndOffset
     const { transactionalIds } = this.#options
     metrics.writers.note(batches.records, verified, { logEndOffset, timeMs: clock.nowMs(), transactionalIds })
+    const records = bytesBetween(batches.records, 0, verified.bytes)
+    const arrival = { batches, context, before, verified, records, isRepaired: false }
+    return this.#run(arrival, this.#admit)
+  }
+
+  /** Runs a step and those that it calls, and turns their errors into a decision. */
+  #run<T>(arrival: Arrival, step: Step<T>, result?: T): MaybePromise<SinkDecision> {
     try {
-      const { records, isRepaired } = await this.#admit(batches, verified, before.logEndOffset)
-      // An append can fill an offset gap for minutes, and the lag must show meanwhile.
-      metrics.lag.seen(batches)
-      const following = log.onFollowing()
-      if (following) await following
-      const { newEpochs } = isRepaired ? verifyBatches(records, context) : verified
-      if (!ledger.covers(newEpochs, before)) await ledger.extend(newEpochs, before)
-      // A new leader may not have replayed the newest cut until it has written to the ledger.
-      this.#assertKeepsCut(verified.hasGaps ? verified.nextOffset : 0, batches.leaderEpoch)
-      if (records.length > 0) {
-        await appendBatches(log, records, before, verified.nextOffset)
-        metrics.sourceLeaderEpoch = batches.leaderEpoch
-        metrics.onAppended?.(records)
-        metrics.mirroredBytes += verified.bytes
-        metrics.mirroredBatches += verified.batches
-        metrics.traffic.mirrored(records, batches.receivedMs)
-      }
-      const raising = this.#followLogStart(batches.logStartOffset, batches.highWatermark)
-      if (raising) await raising
+      return step.call(this, arrival, result as T)
     } catch (error) {
-      // The reported lag must keep growing while the mirror cannot append.
-      metrics.lag.seen(batches)
-      // A backlog with many offset gaps is appended in many steps, and an error may end each attempt.
-      if (log.state().logEndOffset > before.logEndOffset) this.#backoff.reset()
-      return this.#notAppended(error)
+      return this.#interrupted(arrival, error)
     }
+  }
+
+  #after<T>(work: Promise<T>, arrival: Arrival, step: Step<T>): Promise<SinkDecision> {
+    return work.then((this.#run<T>).bind(this, arrival, step), this.#interrupted.bind(this, arrival))
+  }
+
+  /** Under read_committed, the gap guard and the log see a source without transactions. */
+  #admit(arrival: Arrival): MaybePromise<SinkDecision> {
+    let { batches } = arrival
+    if (this.#options.isolation === 'read_committed') {
+      arrival.records = committedBatches(arrival.records, batches.abortedBatches, arrival.before.logEndOffset)
+      // Compaction stops at the last stable offset, so a mirror that has reached it can miss nothing.
+      if (batches.lastStableOffset !== batches.highWatermark)
+        batches = { ...batches, highWatermark: batches.lastStableOffset }
+    }
+    const admitting = this.#gaps.admit(batches, arrival)
+    return admitting ? this.#after(admitting, arrival, this.#follow) : this.#follow(arrival)
+  }
+
+  #follow(arrival: Arrival): MaybePromise<SinkDecision> {
+    const { log, metrics } = this.#options
+    // An append can fill an offset gap for minutes, and the lag must show meanwhile.
+    metrics.lag.seen(arrival.batches)
+    const following = log.onFollowing()
+    return following ? this.#after(following, arrival, this.#recordEpochs) : this.#recordEpochs(arrival)
+  }
+
+  #recordEpochs(arrival: Arrival): MaybePromise<SinkDecision> {
+    const { ledger } = this.#options
+    const { before, records, context } = arrival
+    const { newEpochs } = arrival.isRepaired ? verifyBatches(records, context) : arrival.verified
+    if (ledger.covers(newEpochs, before)) return this.#append(arrival)
+    return this.#after(ledger.extend(newEpochs, before), arrival, this.#append)
+  }
+
+  #append(arrival: Arrival): MaybePromise<SinkDecision> {
+    const { batches, before, records } = arrival
+    const { hasGaps, nextOffset } = arrival.verified
+    // A new leader may not have replayed the newest cut until it has written to the ledger.
+    this.#assertKeepsCut(hasGaps ? nextOffset : 0, batches.leaderEpoch)
+    if (records.length === 0) return this.#trim(arrival)
+    const expected = { expectedEndOffset: before.logEndOffset, leaderEpoch: before.leaderEpoch, nextOffset }
+    const result = this.#options.log.append(records, expected)
+    return result instanceof Promise ? this.#after(result, arrival, this.#count) : this.#count(arrival, result)
+  }
+
+  #count(arrival: Arrival, result: AppendResult): MaybePromise<SinkDecision> {
+    const { metrics } = this.#options
+    const { batches, records, verified } = arrival
+    assertAppended(result)
+    metrics.sourceLeaderEpoch = batches.leaderEpoch
+    metrics.onAppended?.(records)
+    metrics.mirroredBytes += verified.bytes
+    metrics.mirroredBatches += verified.batches
+    metrics.traffic.mirrored(records, batches.receivedMs)
+    return this.#trim(arrival)
+  }
+
+  #trim(arrival: Arrival): MaybePromise<SinkDecision> {
+    const { log } = this.#options
+    const state = log.state()
+    const raising = this.#followLogStart(arrival.batches.logStartOffset, arrival.batches.highWatermark, state)
+    return raising ? this.#after(raising, arrival, this.#conclude) : this.#conclude(arrival, state)
+  }
+
+  #conclude({ batches, verified }: Arrival, state: MirrorLogState): MaybePromise<SinkDecision> {
     this.#backoff.reset()
-    this.#responded(batches)
+    this.#responded(batches, state)
     return verified.refusal ? this.#failed(verified.refusal) : 'continue'
+  }
+
+  #interrupted({ batches, before }: Arrival, error: unknown): Promise<SinkDecision> {
+    const { log, metrics } = this.#options
+    // The reported lag must keep growing while the mirror cannot append.
+    metrics.lag.seen(batches)
+    // A backlog with many offset gaps is appended in many steps, and an error may end each attempt.
+    if (log.state().logEndOffset > before.logEndOffset) this.#backoff.reset()
+    return this.#notAppended(error)
   }
 
   /** The Kafka brokers end below this node's tail, so nothing that it appends could be replicated. */
@@ -258,26 +335,20 @@ export class MirrorPartition implements FetchSink {
     return offset > log.state().logStartOffset && followsLogStart() ? log.raiseLogStart(offset, evidence) : undefined
   }
 
-  #responded(response: FetchedBatches): void {
+  #responded(response: FetchedBatches, state: MirrorLogState): void {
     const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, sentMs, receivedMs } = response
-    const { log, isolation, metrics, owner, clock } = this.#options
+    const { isolation, metrics, owner, clock } = this.#options
     const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
-    const { logEndOffset } = log.state()
+    const { logEndOffset } = state
     const isHeldBack =
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
-    metrics.onResponse({ highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset })
+    metrics.onResponse(
+      { highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset },
+      state,
+    )
     metrics.sourceLeaderEpoch = leaderEpoch
     metrics.sourceLogStart = Math.max(0, logStartOffset)
     owner.onResponse(metrics.partition)
-  }
-
-  /** The batches to append. Under read_committed, the gap guard and the log see a source without transactions. */
-  #admit(batches: FetchedBatches, verified: VerifiedBatches, logEndOffset: number): ReturnType<GapGuard['admit']> {
-    if (this.#options.isolation === 'read_uncommitted') return this.#gaps.admit(batches, verified)
-    const records = committedBatches(batches.records.subarray(0, verified.bytes), batches.abortedBatches, logEndOffset)
-    // Compaction stops at the last stable offset, so a mirror that has reached it can miss nothing.
-    const stable = { ...batches, records, highWatermark: batches.lastStableOffset }
-    return this.#gaps.admit(stable, { ...verified, bytes: records.length })
   }
 
   async onTransientError(error: TransientFetchError): Promise<SinkDecision> {
@@ -315,19 +386,20 @@ export class MirrorPartition implements FetchSink {
    * Returns undefined if the log ends with mirrored batches, and a retry otherwise. Another broker may have led the
    * partition too briefly for the pipeline to stop, and the mirror must not continue after batches that it appended.
    */
-  async #foreignTail(): Promise<SinkDecision | undefined> {
-    try {
-      await this.#options.log.reclaim()
-      return undefined
-    } catch (error) {
-      return this.#delayed(error)
-    }
+  #foreignTail(): Promise<SinkDecision | undefined> | undefined {
+    return this.#options.log.reclaim()?.then(
+      () => undefined,
+      error => this.#delayed(error),
+    )
   }
 
   /** Raises the log start offset as far as the log allows. The next fetch raises it further. */
-  #followLogStart(sourceLogStart: number, sourceEnd: number): Promise<unknown> | undefined {
+  #followLogStart(
+    sourceLogStart: number,
+    sourceEnd: number,
+    { logStartOffset, logEndOffset }: MirrorLogState = this.#options.log.state(),
+  ): Promise<MirrorLogState> | undefined {
     const { log, followsLogStart, trail, metrics } = this.#options
-    const { logStartOffset, logEndOffset } = log.state()
     const hasOlder = sourceLogStart > logStartOffset
     const follows = hasOlder && followsLogStart()
     metrics.deletableEnd = hasOlder ? trail.allowed(sourceLogStart) : 0

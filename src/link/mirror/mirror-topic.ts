@@ -85,6 +85,8 @@ export class MirrorTopic {
   readonly #partitionLogger: Logger
   #stateEpoch: number
   #compaction: Compaction | undefined
+  /** The configs that it has seen last. Every append checks them. */
+  #noted: { readonly policy?: unknown; readonly retention?: unknown } = {}
 
   constructor(options: MirrorTopicOptions) {
     this.#options = options
@@ -167,9 +169,17 @@ export class MirrorTopic {
     for (const metrics of this.#metrics) metrics.meterTraffic(isForwarded, clock.monotonicMs())
   }
 
+  readonly #config = (key: string): string | null | undefined =>
+    this.#options.destination.topicConfig(this.topicId, key)?.value
+
   /** Returns the strictest compaction settings seen so far. */
   #noteCompaction(): Compaction {
-    const present = compactionOf(key => this.#options.destination.topicConfig(this.topicId, key)?.value)
+    const policy = this.#config('cleanup.policy')
+    const retention = this.#config('delete.retention.ms')
+    if (this.#compaction && policy === this.#noted.policy && retention === this.#noted.retention)
+      return this.#compaction
+    this.#noted = { policy, retention }
+    const present = compactionOf(this.#config)
     this.#compaction = stricterOf(this.#compaction ?? present, present)
     return this.#compaction
   }

@@ -16,6 +16,8 @@ export class RecoveryLimits {
   readonly #configs: () => LinkConfigs
   /** By mirror topic and partition, as of one version of the state. */
   #lowest: { readonly version: number; readonly offsets: ReadonlyMap<string, number> } | undefined
+  /** Which topics are progress topics. Every append needs that. */
+  #progress: { readonly configs: LinkConfigs; readonly byTopic: Map<string, boolean> } | undefined
 
   constructor(desired: DesiredState, linkId: Uuid, configs: () => LinkConfigs) {
     this.#desired = desired
@@ -35,7 +37,10 @@ export class RecoveryLimits {
   }
 
   progressLimit({ sourceTopic, topicId }: MirrorRecord, partition: number): ProgressLimit | undefined {
-    if (!isProgressTopic(this.#configs(), sourceTopic)) return undefined
+    return this.#isProgressTopic(sourceTopic) ? this.#limitOf(topicId, partition) : undefined
+  }
+
+  #limitOf(topicId: Uuid, partition: number): ProgressLimit {
     const { progress, rounds = [] } = this.#desired.recovery(this.#linkId) ?? {}
     const waitsFor = (): string[] => {
       const { lagging = new Set() } = rounds.find(round => round.lagging.size > 0) ?? {}
@@ -43,6 +48,14 @@ export class RecoveryLimits {
       return mirrors.map(({ mirrorTopic }) => mirrorTopic).sort()
     }
     return { offset: 0, leaderEpoch: -1, ...progress?.get(topicId)?.[partition], waitsFor }
+  }
+
+  #isProgressTopic(sourceTopic: string): boolean {
+    const configs = this.#configs()
+    if (this.#progress?.configs !== configs) this.#progress = { configs, byTopic: new Map() }
+    const { byTopic } = this.#progress
+    if (!byTopic.has(sourceTopic)) byTopic.set(sourceTopic, isProgressTopic(configs, sourceTopic))
+    return byTopic.get(sourceTopic) === true
   }
 
   #lowestOffsets(pointMs: number): ReadonlyMap<string, number> {

@@ -108,6 +108,7 @@ export class TransientErrors {
 
   /** A successful fetch of this partition clears the errors. */
   onResponse(partition: number): void {
+    if (this.#since.size === 0 && !this.#dirty) return
     for (const kind of [...this.#since.keys()]) {
       // The highest partitions go missing first, so only a response for the last one clears this error.
       if (kind === 'partition-missing' && partition !== this.#options.partitions() - 1) continue

@@ -1,5 +1,6 @@
 /** The data path of a destination. Every node that mirrors a partition uses it, not only the link coordinator. */
 
+import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { StartEvidence, TruncationEvidence } from '../../core/vocabulary/evidence.ts'
 import { restartsAt } from '../../core/vocabulary/visible-end.ts'
@@ -29,6 +30,8 @@ export type AppendResult =
       readonly isForeignWrite?: boolean
     }
 
+export const APPENDED: AppendResult = { kind: 'appended' }
+
 export interface Appender {
   /** The isolation level of fetches. Under read_committed, an open transaction holds the mirror back. */
   readonly isolation: IsolationLevel
@@ -57,7 +60,7 @@ export interface MirrorLog extends NodeLog {
   /** Call it whenever mirroring starts. A log whose writes are quick, and land at their offset, ignores it. */
   supervise(supervisor: LogSupervisor): void
   /** Removes markers that another leader has appended, and rejects if there are records. Call it before any write. */
-  reclaim(): Promise<void>
+  reclaim(): Pending
   /**
    * Makes the log begin at `offset` if `restartsAt` allows that. Otherwise moves the log end forward to it and leaves an
    * offset gap. A supervised log shows its progress in `fillingTo`, and `reclaim` completes an interrupted start.
@@ -82,7 +85,7 @@ export interface MirrorLog extends NodeLog {
   append(
     batches: Buffer,
     options: { expectedEndOffset: number; leaderEpoch?: number; nextOffset?: number | undefined },
-  ): Promise<AppendResult>
+  ): MaybePromise<AppendResult>
   /**
    * Raises the log start offset, at most to the high watermark. A marker that searches need can hold it back. With
    * `isBehind`, the source has records above the log end, which may be older than any marker.

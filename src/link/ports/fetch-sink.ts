@@ -1,5 +1,6 @@
 /** The port between the fetcher of a source and a mirror partition. */
 
+import type { MaybePromise } from '../../core/async/maybe-promise.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { SourceFailure } from '../../core/vocabulary/source-error.ts'
 
@@ -70,7 +71,7 @@ export type SinkDecision = 'continue' | 'stop' | { readonly retryAfterMs: number
 export interface FetchSink {
   /** Source topic id that this mirror is bound to; undefined if the source has none. */
   readonly topicId: Uuid | undefined
-  /** The fetcher calls this before the first fetch that follows a call of another method. */
+  /** The fetcher calls this after each call of another method, and delivers only a fetch at that offset. */
   position(): FetchPosition
   /**
    * The response to OffsetForLeaderEpoch for `lastSourceEpoch`. The fetcher sends that request before the first fetch
@@ -86,7 +87,7 @@ export interface FetchSink {
    * The fetcher delivers no more of this partition until the call settles, which is the backpressure. It is called for
    * every response with records or changed offsets, and every one to five seconds otherwise.
    */
-  onBatches(batches: FetchedBatches): Promise<SinkDecision>
+  onBatches(batches: FetchedBatches): MaybePromise<SinkDecision>
   /** A problem of this partition; the fetcher backs off and retries on 'continue'. */
   onTransientError(error: TransientFetchError): Promise<SinkDecision>
   /**

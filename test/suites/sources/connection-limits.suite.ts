@@ -54,7 +54,7 @@ function startReading(t: TestContext) {
     topicId: undefined,
     onThrottled() {},
     position: () => ({ offset: seen.offset, lastSourceEpoch: seen.offset === 0 ? undefined : 0 }),
-    async onBatches({ records: batches }) {
+    async onBatches({ records: batches }): Promise<'continue' | 'stop'> {
       for (const { baseOffset, lastOffset } of batchesIn(batches)) {
         if (baseOffset !== seen.offset) seen.gaps++
         seen.offset = lastOffset + 1

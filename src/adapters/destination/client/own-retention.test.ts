@@ -8,7 +8,6 @@ import type { BoundedRetention } from '../../../core/vocabulary/retention-limits
 import { expiredBelow } from '../../../kafka/client/time-search.ts'
 import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import type { MirrorLog } from '../../../link/ports/index.ts'
-import { stateOf } from './append/leader-log.ts'
 import { applyOwnRetention, type OwnRetentionOptions } from './own-retention.ts'
 
 const NOW_MS = 10_000
@@ -25,7 +24,13 @@ async function raisedTo(
   const raised: number[] = []
   const opened = new Set<number>()
   const log: Pick<MirrorLog, 'state' | 'readBatches' | 'raiseLogStart'> = {
-    state: () => stateOf(0, timestamps.length, 0),
+    state: () => ({
+      logStartOffset: 0,
+      logEndOffset: timestamps.length,
+      highWatermark: timestamps.length,
+      leaderEpoch: 0,
+      isEmpty: false,
+    }),
     async readBatches({ offset }) {
       const baseOffset = offset - (offset % 3)
       const recordAt = (at: number) => ({ timestamp: BigInt(timestamps[at] ?? 0), key: null, value: null })

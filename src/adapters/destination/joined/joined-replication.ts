@@ -57,8 +57,10 @@ function replicasOf(image: MetadataImage, topicId: Uuid, partition: number): Par
 /** The high watermark counts only while a Kafka broker is in the ISR: the nodes alone may have advanced it. */
 function brokersEnd(image: MetadataImage, partition: LedPartition): number | undefined {
   const { assignment, highWatermark } = partition
-  const inSync = assignment.isr.filter(id => isJavaBroker(image, id))
-  const brokers = inSync.length > 0 ? inSync : assignment.replicas.filter(id => isJavaBroker(image, id))
-  const end = Math.max(inSync.length > 0 ? highWatermark : -1, ...brokers.map(id => partition.followerEnd(id)))
+  let hasInSync = false
+  for (const id of assignment.isr) hasInSync ||= isJavaBroker(image, id)
+  let end = hasInSync ? highWatermark : -1
+  for (const id of hasInSync ? assignment.isr : assignment.replicas)
+    if (partition.followerEnd(id) > end && isJavaBroker(image, id)) end = partition.followerEnd(id)
   return end < 0 ? undefined : end
 }

@@ -44,7 +44,7 @@ async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadersh
     endEpoch: async (_id, index) => void reported.push(`passed on ${index}`),
     bumpEpoch: async (_id, index) => void reported.push(`forked ${index}`),
   })
-  return { bench, partition, reported, again: () => reclaim.reclaim(partition, mirror) }
+  return { bench, partition, reported, again: async () => reclaim.reclaim(partition, mirror) }
 }
 
 test('markers behind the mirrored records are cut, and followers that have them are told where theirs part', async () => {

@@ -6,6 +6,7 @@
 import type { MirrorWriter } from '../../../broker/replica/mirror-writer.ts'
 import type { Partition } from '../../../broker/replica/partition.ts'
 import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
+import type { Pending } from '../../../core/async/maybe-promise.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { evidenceToSkip, evidenceToTruncate, keepsHistory, stopLossText } from '../../../core/vocabulary/lost-range.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
@@ -53,7 +54,12 @@ export class MirrorReclaim {
   }
 
   /** Resolves when the log ends with mirrored data. Rejects on foreign records, or if the link state is not loaded. */
-  async reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncate' | 'raiseLogStart'>): Promise<void> {
+  reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncate' | 'raiseLogStart'>): Pending {
+    const isChecked = this.#reclaimed.get(partition) === partition.leaderEpoch
+    return isChecked && !partition.tails?.absentBrokers(partition).length ? undefined : this.#reclaim(partition, mirror)
+  }
+
+  async #reclaim(partition: Partition, mirror: Pick<MirrorWriter, 'truncate' | 'raiseLogStart'>): Promise<void> {
     const { topicId, index, leaderEpoch } = partition
     await this.#checkLoss(partition, mirror)
     if (this.#reclaimed.get(partition) === leaderEpoch) return

@@ -3,6 +3,7 @@
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { IncomingRequest } from '../../../kafka/network/request-handler.ts'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import { fetchCommitted, type RandomLog } from '../../../kafka/protocol/batches/fakes/random-log.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { FetchRequest, FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
@@ -17,6 +18,8 @@ export interface FakePartition {
   /** Offsets below it are in tiered storage. Defaults to `logStart`. */
   localLogStart?: number
   end: number
+  /** Each entry is a real batch, so that the fetcher can tell where a response ends. */
+  hasBatches?: boolean
   /** Real batches in place of the entries. */
   transactional?: RandomLog & { readonly lastStableOffset: number }
   /** Answered by OffsetForLeaderEpoch. */
@@ -78,6 +81,15 @@ export function entriesOf(from: number, end: number): Buffer {
   for (let offset = from; offset < end; offset++) records.writeBigInt64BE(BigInt(offset), (offset - from) * ENTRY_BYTES)
   return records
 }
+
+function batchesOf(from: number, end: number): Buffer {
+  const records = [{ timestamp: 0n, key: null, value: null }]
+  return Buffer.concat(
+    Array.from({ length: end - from }, (_, index) => buildBatch({ baseOffset: from + index, records })),
+  )
+}
+
+export const BATCH_BYTES: number = batchesOf(0, 1).length
 
 type PartitionOut = Input<typeof FetchResponse>['responses'][number]['partitions'][number]
 
@@ -167,7 +179,7 @@ function partitionOut(
     lastStableOffset: BigInt(found.end),
     logStartOffset: BigInt(override?.logStart ?? found.logStart),
     abortedTransactions: null,
-    records: entriesOf(fetchOffset, end),
+    records: (found.hasBatches ? batchesOf : entriesOf)(fetchOffset, end),
     ...(found.transactional && transactionalPart(found.transactional, requested)),
     ...(redirected && version >= 11 ? { preferredReadReplica: override?.preferredReadReplica ?? -1 } : {}),
   }

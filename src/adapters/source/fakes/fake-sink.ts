@@ -1,4 +1,6 @@
 /** A mirror partition in memory: takes what the fetcher brings and records every call; tests decide how it answers. */
+
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type {
   FetchedBatches,
@@ -25,6 +27,9 @@ export class FakeSink implements FetchSink {
   /** Awaited before each answer. */
   hold: Promise<void> = Promise.resolve()
   decide: (about: 'batches' | 'epoch' | TransientFetchError) => SinkDecision = () => 'continue'
+  entryBytes = ENTRY_BYTES
+  /** False lets `onBatches` return without a promise. */
+  waits = true
   /** Most calls at the same time; must stay 1. */
   mostConcurrent = 0
   #running = 0
@@ -53,14 +58,14 @@ export class FakeSink implements FetchSink {
     return 'continue'
   }
 
-  onBatches(batches: FetchedBatches): Promise<SinkDecision> {
+  onBatches(batches: FetchedBatches): MaybePromise<SinkDecision> {
     this.batches.push(batches)
-    for (let at = 0; at < batches.records.length; at += ENTRY_BYTES) {
+    for (let at = 0; at < batches.records.length; at += this.entryBytes) {
       const offset = Number(batches.records.readBigInt64BE(at))
       this.received.push(offset)
       this.offset = offset + 1
     }
-    return this.#respond('batches')
+    return this.waits || this.#running > 0 ? this.#respond('batches') : this.decide('batches')
   }
 
   onTransientError(error: TransientFetchError): Promise<SinkDecision> {

@@ -1,5 +1,5 @@
 /** The fetch slots of one source broker, and the assignment of partitions to them. */
-import { FetchSlot, type SlotContext } from './fetch-slot.ts'
+import { FetchSlot, type SlotContext, type SlotOwner } from './fetch-slot.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { type Round, SlotDemand } from './slot-demand.ts'
 
@@ -7,7 +7,7 @@ import { type Round, SlotDemand } from './slot-demand.ts'
 const AUTOMATIC_SLOTS_MAX = 4
 
 /** Partitions stay in their slot while the slots are about evenly used, unless they are to share the first one. */
-export class BrokerSlots {
+export class BrokerSlots implements SlotOwner {
   readonly brokerId: number
   readonly #context: SlotContext
   readonly #slots: FetchSlot[] = []
@@ -61,7 +61,16 @@ export class BrokerSlots {
     await Promise.all(slots.map(slot => slot.ended))
   }
 
-  readonly #onRound = (round: Round): number => {
+  isSettled(slot: FetchSlot): boolean {
+    if (this.#demand?.isShared) return slot === this.#slots[0]
+    const { size } = slot.members
+    return (
+      (size === 1 || this.#slots.length === this.#slotsMax) &&
+      this.#slots.every(({ members }) => size <= members.size + 2)
+    )
+  }
+
+  onRound(round: Round): number {
     this.#demand?.record(round, () => this.#slots.reduce((sum, slot) => sum + slot.members.size, 0))
     return this.#demand?.paceMs(round) ?? 0
   }
@@ -71,7 +80,7 @@ export class BrokerSlots {
     let least = this.#slots[0]
     for (const slot of this.#slots) if (least && used(slot) < used(least)) least = slot
     if (!least || (used(least) > 0 && this.#slots.length < this.#slotsMax)) {
-      const slot = new FetchSlot(this.brokerId, this.#context, this.#onRound)
+      const slot = new FetchSlot(this.brokerId, this.#context, this)
       this.#slots.push(slot)
       return slot
     }

@@ -9,6 +9,7 @@ import type { Random } from '../../../core/async/random.ts'
 import { chosenSeeds } from '../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { BATCH_BYTES } from '../fakes/fake-fetch.ts'
 import type { FakeKafka } from '../fakes/fake-kafka.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { type Bench, startBench } from '../fakes/fetch-bench.ts'
@@ -23,8 +24,9 @@ const FAULTS = [
   ErrorCode.OFFSET_OUT_OF_RANGE,
 ]
 
-for (const seed of chosenSeeds(5)) {
-  test(`every offset arrives once and in order whatever happens to the source (seed ${seed})`, async t => {
+/** With real batches from a distant source, a partition is fetched again while its sink is busy. */
+for (const [seed, isDistant] of chosenSeeds(5).flatMap(seed => [false, true].map(is => [seed, is] as const))) {
+  test(`every offset arrives once and in order whatever happens to the ${isDistant ? 'distant ' : ''}source (seed ${seed})`, async t => {
     const random = seededRandom(seed)
     const bench = await startBench(t, { brokers: BROKERS.length, fetch: { connectionsPerBroker: 1 + (seed % 3) } })
     const { kafka, source, until, pass, clock } = bench
@@ -32,8 +34,11 @@ for (const seed of chosenSeeds(5)) {
       'orders',
       Array.from({ length: PARTITIONS }, (_, i) => 1 + (i % BROKERS.length)),
     )
-    const sinks = topic.partitions.map((_, partition) => {
+    if (isDistant) kafka.latencyMs = 50
+    const sinks = topic.partitions.map((log, partition) => {
+      log.hasBatches = isDistant
       const sink = new FakeSink({ topicId: topic.topicId, lastSourceEpoch: 1 })
+      if (isDistant) Object.assign(sink, { entryBytes: BATCH_BYTES, waits: partition % 2 === 0 })
       source.fetcher.start('orders', partition, sink)
       return sink
     })

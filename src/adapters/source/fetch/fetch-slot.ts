@@ -17,7 +17,7 @@ import { fetchVersionFor } from './fetch-version.ts'
 import { FetchWindow, firstBatchBytes } from './fetch-window.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import type { PartitionOutcomes } from './partition-outcomes.ts'
-import { type ReceivedFetch, type ResponseDelivery, SILENCE_MS_MAX } from './response-delivery.ts'
+import { type ReceivedFetch, type ResponseDelivery, SILENCE_MS_MAX, type SlotFetches } from './response-delivery.ts'
 import type { Round } from './slot-demand.ts'
 import { SlotSession } from './slot-session.ts'
 
@@ -35,6 +35,14 @@ export interface SlotContext {
   readonly throttle: FetchThrottle
   /** True if a forwarded producer has written lately. It waits for the mirror, so no round is delayed. */
   readonly isForwarding: () => boolean
+}
+
+/** The slots of one broker. */
+export interface SlotOwner {
+  /** Returns the pause before the next request. */
+  onRound(round: Round): number
+  /** False if some of the slot's partitions belong in another slot. */
+  isSettled(slot: FetchSlot): boolean
 }
 
 /** One request. `release` returns the memory of its response. */
@@ -61,8 +69,8 @@ const IDLE_MS_MAX = 5000
 const LONG_THROTTLE_MS = 1000
 
 /**
- * A partition stays in the slot's fetches until the source reports something about it, so a round costs only as much as
- * the partitions that have data. One whose sink is busy is left out, so a slow sink never delays the others. A connection
+ * A partition stays in the slot's fetches while it keeps up with the source, so a round costs only as much as
+ * the partitions that have data. One whose sink is slow is left out, so a slow sink never delays the others. A connection
  * failure is reported for all partitions that are ready or being fetched.
  */
 export class FetchSlot {
@@ -72,8 +80,7 @@ export class FetchSlot {
   /** Resolves when the slot has ended and its connection is closed. */
   readonly ended: Promise<void>
   readonly #context: SlotContext
-  /** Returns the pause before the next request. */
-  readonly #onRound: (round: Round) => number
+  readonly #owner: SlotOwner
   readonly #window: FetchWindow
   readonly #session = new SlotSession()
   readonly #backoff: Backoff
@@ -93,13 +100,14 @@ export class FetchSlot {
   #notBeforeMs = 0
   #isSaturated = false
   #paceMs = 0
+  #receivedMs = 0
   #previousSentMs = Number.NEGATIVE_INFINITY
   /** When the first wait for a rate limit began, if the source has served no fetch since. */
   #throttledSinceMs: number | undefined
 
-  constructor(brokerId: number, context: SlotContext, onRound: (round: Round) => number) {
+  constructor(brokerId: number, context: SlotContext, owner: SlotOwner) {
     this.brokerId = brokerId
-    this.#onRound = onRound
+    this.#owner = owner
     this.#context = context
     const { settings, random } = context
     this.#window = new FetchWindow(settings.fetch.responseBytesMax)
@@ -135,7 +143,7 @@ export class FetchSlot {
     this.#hasOldRoutes = this.#isInFlight
     for (const partition of this.#isInFlight ? [] : this.#session.dropAll()) {
       this.#absent.add(partition)
-      this.#context.outcomes.proceed(partition)
+      if (partition.phase === 'fetching') this.#context.outcomes.proceed(partition)
     }
   }
 
@@ -193,7 +201,7 @@ export class FetchSlot {
     const { clock } = this.#context
     if (!this.#window.atTail || this.#absent.size === 0) return
     // A sink that has been busy for longer would only make every round wait.
-    const recentMs = clock.monotonicMs() - GRACE_MS
+    const recentMs = this.#receivedMs - GRACE_MS
     for (const partition of this.#absent)
       if (partition.phase === 'delivering' && partition.deliveringSinceMs >= recentMs) this.#awaited.add(partition)
     if (this.#awaited.size === 0 || this.#signal.aborted) return
@@ -269,32 +277,55 @@ export class FetchSlot {
     const { errorCode, throttleTimeMs } = response
     if (errorCode !== ErrorCode.NONE) throw sourceErrorForCode(errorCode, `fetching from broker ${brokerId}`)
     const receivedMs = clock.monotonicMs()
+    this.#receivedMs = receivedMs
     this.#backoff.reset()
     this.#notBeforeMs = receivedMs + throttleTimeMs
     throttle.heldBack(throttleTimeMs, brokerId)
     if (throttleTimeMs === 0 || response.responses.length > 0) this.#throttledSinceMs = undefined
     const idleMs = Math.min(IDLE_MS_MAX - settings.fetch.waitMaxMs, this.members.size * IDLE_MS_PER_PARTITION)
     const responses = this.#session.responsesOf(response, receivedMs - Math.max(SILENCE_MS_MAX, idleMs))
-    const withRecords = [...responses.values()].filter(part => part?.records?.length)
-    const first = withRecords[0]?.records
+    const withRecords = responses.filter(({ part }) => part?.records?.length)
+    const first = withRecords[0]?.part?.records
     const batchBytes = first ? firstBatchBytes(first) : 0
-    const isOneFull = withRecords.some(part => (part?.records?.length ?? 0) >= FULL_SHARE * exchange.partitionBytesMax)
-    const [take, previousSentMs] = [this.#takeOut, this.#previousSentMs]
-    const bytes = delivery.deliver({ brokerId, responses, take, previousSentMs, sentMs, receivedMs, release })
+    const isOneFull = withRecords.some(
+      ({ part }) => (part?.records?.length ?? 0) >= FULL_SHARE * exchange.partitionBytesMax,
+    )
+    const bytes = delivery.deliver({
+      brokerId,
+      responses,
+      fetches: this.#fetches,
+      mayStay: this.#owner.isSettled(this) && !this.#context.isForwarding(),
+      roundTripMs,
+      previousSentMs: this.#previousSentMs,
+      sentMs,
+      receivedMs,
+      release,
+    })
     if (throttleTimeMs === 0) this.#previousSentMs = sentMs
     throttle.pay(bytes)
     if (throttleTimeMs > 0) this.#onThrottled(throttleTimeMs)
     this.#window.record(bytes, { elapsedMs: receivedMs - sentMs - waitMs, roundTripMs, batchBytes })
     const isFull = isOneFull || bytes >= FULL_SHARE * exchange.windowBytes
-    const round = { slot: this, partitions: withRecords.length, isFull, roundTripMs, atMs: receivedMs }
-    const paceMs = bytes > 0 ? this.#onRound(round) : 0
+    const round = {
+      slot: this,
+      partitions: withRecords.length,
+      isFull,
+      bytes,
+      tookMs: receivedMs - sentMs,
+      roundTripMs,
+      atMs: receivedMs,
+    }
+    const paceMs = bytes > 0 ? this.#owner.onRound(round) : 0
     this.#paceMs = paceMs > 0 && !this.#context.isForwarding() ? paceMs : 0
     return bytes
   }
 
-  readonly #takeOut = (partition: PartitionFetch): void => {
-    this.#session.drop(partition)
-    this.#absent.add(partition)
+  readonly #fetches: SlotFetches = {
+    take: partition => {
+      this.#session.drop(partition)
+      if (this.members.has(partition)) this.#absent.add(partition)
+    },
+    advance: (polled, fetchOffset, nowMs) => this.#session.advance(polled, fetchOffset, nowMs),
   }
 
   /** Kafka's response to a throttled fetch has no offsets, so mirrors that had caught up would keep showing no lag. */
@@ -310,7 +341,10 @@ export class FetchSlot {
   }
 
   #requeue(): void {
-    for (const partition of this.#session.dropAll()) if (partition.phase === 'fetching') this.enqueue(partition)
+    for (const partition of this.#session.dropAll()) {
+      if (partition.phase === 'fetching') this.enqueue(partition)
+      else this.#absent.add(partition)
+    }
   }
 
   /** Adds the ready partitions to the fetches. Those that arrived after the epoch check stay for the next round. */

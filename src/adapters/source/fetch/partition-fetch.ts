@@ -1,7 +1,9 @@
 /** The fetch state of one partition, and its sink. Calls to the sink never overlap. */
 import { Backoff } from '../../../core/async/backoff.ts'
 import type { Clock } from '../../../core/async/clock.ts'
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import type { Random } from '../../../core/async/random.ts'
+import type { Mutable } from '../../../core/mutable.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import type { BrokerConnection } from '../../../kafka/network/broker-connection.ts'
 import type { FetchSink, SinkDecision } from '../../../link/ports/index.ts'
@@ -20,7 +22,7 @@ export interface Route {
  * - `waiting`: for metadata, or for the end of a backoff.
  * - `ready`: the next fetch of its slot includes it.
  * - `fetching`: a request is in flight.
- * - `delivering`: its sink is busy.
+ * - `delivering`: its sink is busy. Its slot may already be fetching the next records.
  * - `stopped`: final.
  */
 export type FetchPhase = 'waiting' | 'ready' | 'fetching' | 'delivering' | 'stopped'
@@ -53,13 +55,15 @@ export class PartitionFetch {
   checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
   /** That check compares batches, because epochs are unavailable. */
   comparesBatches = false
-  seen: SeenPositions | undefined
+  seen: Mutable<SeenPositions> | undefined
   /** Set after the sink has accepted a response from a distant source, for the backfill to consider. */
   backlog: Backlog | undefined
   /** True if the last report to the sink was a transient error or a throttle, which any response ends. */
   awaitsResponse = false
   /** When the current call to the sink began. */
   deliveringSinceMs = 0
+  /** True if the sink's last wait took longer than a round trip. */
+  hasSlowSink = false
   /** When its slot last received records for it. */
   servedAtMs = 0
   readonly #clock: Clock
@@ -67,6 +71,7 @@ export class PartitionFetch {
   readonly #slowBackoff: Backoff
   #phase: FetchPhase = 'waiting'
   readonly #stopping = new AbortController()
+  #hasFailed = false
   #calls = 0
   /** Set if `stop` waits for a call. */
   #idle: PromiseWithResolvers<void> | undefined
@@ -112,16 +117,24 @@ export class PartitionFetch {
 
   /** Counts a failure and returns the delay. `quick` starts at the retry backoff, and `slow` at the fetch backoff. */
   nextDelayMs(pace: 'quick' | 'slow'): number {
+    this.#hasFailed = true
     return (pace === 'quick' ? this.#quickBackoff : this.#slowBackoff).nextMs()
   }
 
   /** Keeps the offsets of a response that goes to the sink, but not its records. */
   see({ highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }: SeenPositions): void {
-    this.seen = { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
+    this.seen ??= { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
+    this.seen.highWatermark = highWatermark
+    this.seen.lastStableOffset = lastStableOffset
+    this.seen.logStartOffset = logStartOffset
+    this.seen.leaderEpoch = leaderEpoch
+    this.seen.receivedMs = receivedMs
   }
 
   /** A fetch succeeded. */
   recovered(): void {
+    if (!this.#hasFailed) return
+    this.#hasFailed = false
     this.#quickBackoff.reset()
     this.#slowBackoff.reset()
   }
@@ -135,17 +148,24 @@ export class PartitionFetch {
    * Runs `work`, which calls the sink unless the partition was stopped meanwhile. Resolves to the sink's decision, to
    * the error that `work` threw, or to undefined if the partition is stopped now. Never rejects.
    */
-  async deliver(work: () => Promise<SinkDecision | undefined>): Promise<SinkOutcome> {
+  async deliver(work: () => MaybePromise<SinkDecision | undefined>): Promise<SinkOutcome> {
     if (this.isStopped) return undefined
-    this.enter('delivering')
-    this.deliveringSinceMs = this.#clock.monotonicMs()
-    this.#calls++
-    let outcome: SinkOutcome
+    this.beginCall(this.#clock.monotonicMs())
     try {
-      outcome = await work()
+      return this.endCall(await work())
     } catch (failed) {
-      outcome = { failed }
+      return this.endCall({ failed })
     }
+  }
+
+  /** `endCall` must follow. */
+  beginCall(nowMs: number): void {
+    this.enter('delivering')
+    this.deliveringSinceMs = nowMs
+    this.#calls++
+  }
+
+  endCall(outcome: SinkOutcome): SinkOutcome {
     if (--this.#calls === 0) this.#idle?.resolve()
     return this.isStopped ? undefined : outcome
   }

@@ -1,21 +1,33 @@
 /** Distributes one Fetch response: records go to the sinks of their partitions, and errors to PartitionOutcomes. */
 
 import type { Clock } from '../../../core/async/clock.ts'
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { BrokerPool } from '../../../kafka/client/pool/broker-pool.ts'
+import { sharedCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type { FetchedBatches, IsolationLevel } from '../../../link/ports/index.ts'
 import { batchesOf, type PartitionResponse } from './fetch-exchange.ts'
-import type { PartitionFetch } from './partition-fetch.ts'
+import type { PartitionFetch, SinkOutcome } from './partition-fetch.ts'
 import type { PartitionOutcomes } from './partition-outcomes.ts'
 import { backlogOf, DISTANT_MS } from './read-ahead.ts'
 import type { PolledPartition, SessionResponses } from './slot-session.ts'
 
+/** The fetches of the slot that has received a response. */
+export interface SlotFetches {
+  /** Takes a partition out of them. */
+  take(partition: PartitionFetch): void
+  /** Goes on fetching the partition, from this offset. */
+  advance(polled: PolledPartition, fetchOffset: number, nowMs: number): void
+}
+
 export interface ReceivedFetch {
   readonly brokerId: number
   readonly responses: SessionResponses
-  /** Takes a partition out of its slot's fetches, before it goes to its sink or meets an error. */
-  readonly take: (partition: PartitionFetch) => void
+  readonly fetches: SlotFetches
+  /** False if each partition must return to the fetcher after its sink, because it may belong elsewhere. */
+  readonly mayStay: boolean
+  readonly roundTripMs: number
   /** When the slot sent its previous request that the source served without a throttle. */
   readonly previousSentMs: number
   readonly sentMs: number
@@ -39,7 +51,10 @@ export const SILENCE_MS_MAX = 1000
 /** While a follower's log start offset is ahead of the leader's, the partition returns to the leader this often. */
 const LEADER_CHECK_MS = 5000
 
-/** Does not wait for the sinks. A partition with nothing to report stays in its slot's fetches. */
+/**
+ * Calls all sinks in one loop, and waits for none. A partition that has caught up stays in its slot's fetches, unless its
+ * sink has to wait. With a distant source it stays even then, because a missed request would cost a round trip.
+ */
 export class ResponseDelivery {
   readonly #options: ResponseDeliveryOptions
 
@@ -54,27 +69,73 @@ export class ResponseDelivery {
     const letGo = (): void => {
       if (--holders === 0) response.release()
     }
-    for (const [requested, part] of response.responses) {
-      const { partition } = requested
-      if (partition.phase !== 'fetching') continue
+    for (const { polled, part } of response.responses) {
+      const { partition } = polled
       recordBytes += part?.records?.length ?? 0
+      // The source returns these records again when the sink is ready for them.
+      if (partition.phase === 'delivering') response.fetches.take(partition)
+      if (partition.phase !== 'fetching') continue
       let isHeld = true
       const release = (): void => {
         if (isHeld) letGo()
         isHeld = false
       }
-      const batches = this.#batchesOf(requested, part, response, release)
+      const batches = this.#batchesOf(polled, part, response, release)
       if (!batches) continue
       holders++
-      response.take(partition)
-      partition.awaitsResponse = false
-      partition.see(batches)
-      if (batches.records.length > 0) partition.servedAtMs = response.receivedMs
-      if ((partition.checkedFor?.connection.roundTripMs ?? 0) >= DISTANT_MS) partition.backlog = backlogOf(batches)
-      void this.#options.outcomes.deliver(partition, () => partition.sink.onBatches(batches)).then(release)
+      this.#callSink(polled, batches, response)
     }
     letGo()
     return recordBytes
+  }
+
+  #callSink(polled: PolledPartition, batches: FetchedBatches, response: ReceivedFetch): void {
+    const { partition } = polled
+    const { fetches, receivedMs, roundTripMs } = response
+    // The sink may overwrite the offsets of the batches.
+    const nextOffset = offsetAfter(batches)
+    const isCaughtUp = nextOffset >= (batches.readableEnd ?? batches.highWatermark)
+    const isDistant = roundTripMs >= DISTANT_MS
+    partition.awaitsResponse = false
+    partition.see(batches)
+    if (batches.records.length > 0) partition.servedAtMs = receivedMs
+    if (isDistant && !isCaughtUp) partition.backlog = backlogOf(batches)
+    partition.beginCall(receivedMs)
+    let outcome: MaybePromise<SinkOutcome>
+    try {
+      outcome = partition.sink.onBatches(batches)
+    } catch (failed) {
+      outcome = { failed }
+    }
+    const isQuick = !(outcome instanceof Promise) || (isDistant && !partition.hasSlowSink)
+    if (isCaughtUp && isQuick && mayStay(polled, response)) fetches.advance(polled, nextOffset, receivedMs)
+    else fetches.take(partition)
+    if (outcome instanceof Promise) this.#awaitSink(polled, batches, response, outcome)
+    else this.#conclude(polled, batches, response, outcome)
+  }
+
+  #awaitSink(
+    polled: PolledPartition,
+    batches: FetchedBatches,
+    response: ReceivedFetch,
+    call: Promise<SinkOutcome>,
+  ): void {
+    const conclude = (outcome: SinkOutcome): void => {
+      polled.partition.hasSlowSink = this.#options.clock.monotonicMs() - response.receivedMs > response.roundTripMs
+      this.#conclude(polled, batches, response, outcome)
+    }
+    call.then(conclude, failed => conclude({ failed }))
+  }
+
+  #conclude(polled: PolledPartition, batches: FetchedBatches, { fetches }: ReceivedFetch, result: SinkOutcome): void {
+    const { partition } = polled
+    const outcome = partition.endCall(result)
+    if (outcome === 'continue' && polled.isPolled && isAt(partition, polled.fetchOffset)) partition.enter('fetching')
+    else {
+      fetches.take(partition)
+      this.#options.outcomes.conclude(partition, outcome)
+    }
+    batches.release?.()
   }
 
   /** Undefined if the sink need not be called with batches. */
@@ -88,7 +149,7 @@ export class ResponseDelivery {
     const { partition, fetchOffset } = requested
     const { brokerId } = response
     if (part?.errorCode !== ErrorCode.NONE || this.#isRedirect(part, brokerId)) {
-      response.take(partition)
+      response.fetches.take(partition)
       if (!part) outcomes.leftOut(partition, `Fetch of broker ${brokerId}`)
       else if (part.errorCode === ErrorCode.NONE) this.#redirect(partition, part, brokerId)
       else outcomes.errorCode(partition, part.errorCode, { fetchOffset, brokerId })
@@ -105,7 +166,7 @@ export class ResponseDelivery {
       partition.recovered()
       return batches.records.length > 0 || partition.awaitsResponse || isNews(partition, batches) ? batches : undefined
     } catch (error) {
-      response.take(partition)
+      response.fetches.take(partition)
       outcomes.report(partition, { kind: 'corrupt', message: `${partition.name}: ${messageOf(error)}` })
       return undefined
     }
@@ -145,4 +206,27 @@ function isNews({ seen }: PartitionFetch, batches: FetchedBatches): boolean {
     seen.leaderEpoch !== batches.leaderEpoch ||
     batches.receivedMs - seen.receivedMs >= SILENCE_MS_MAX
   )
+}
+
+/** The offset after the last whole batch. */
+function offsetAfter({ records, fetchOffset }: FetchedBatches): number {
+  const cursor = sharedCursor
+  let offset = fetchOffset
+  for (let position = 0; cursor.moveTo(records, position) === 'whole'; position += cursor.sizeBytes)
+    offset = cursor.lastOffset + 1
+  return offset
+}
+
+/** A partition returns to its leader when its preferred read replica has expired. */
+const mayStay = ({ partition: { readReplica }, route }: PolledPartition, response: ReceivedFetch): boolean =>
+  response.mayStay && (readReplica ? response.receivedMs < readReplica.untilMs : response.brokerId === route.leader)
+
+/** A fetch above the sink's position would look like an offset gap, and skip records. */
+function isAt({ sink }: PartitionFetch, offset: number): boolean {
+  try {
+    return sink.position().offset === offset
+  } catch {
+    // The slot meets the error again, and reports it.
+    return false
+  }
 }

@@ -19,7 +19,7 @@ class Source {
       this.nowMs += everyMs
       const slot = slots[index % slots.length] ?? {}
       this.demand.record(
-        { slot, partitions: 1, isFull: false, roundTripMs: 1, atMs: this.nowMs, ...round },
+        { slot, partitions: 1, isFull: false, bytes: 500, tookMs: 1, roundTripMs: 1, atMs: this.nowMs, ...round },
         () => this.partitions,
       )
     }
@@ -31,9 +31,9 @@ test('many small rounds in several slots make the partitions share one', () => {
   equal(new Source().rounds(500), true)
 })
 
-test('rare rounds, a distant source, one busy slot and few partitions keep their slots', () => {
+test('rare rounds, one busy slot and few partitions keep their slots', () => {
   equal(new Source().rounds(500, { everyMs: 100 }), false)
-  equal(new Source().rounds(500, { roundTripMs: 50 }), false)
+  equal(new Source().rounds(500, { roundTripMs: 50, everyMs: 50 }), false)
   equal(new Source().rounds(500, { slots: [{}] }), false)
   equal(Object.assign(new Source(), { partitions: 8 }).rounds(500), false)
 })
@@ -52,8 +52,19 @@ test('a backlog spreads the partitions for a minute and then for longer, and a s
 
 test('only a shared slot pauses, for at most 5 ms, and not after a round with one partition', () => {
   const source = new Source()
-  const paces = () => [1, 3, 400].map(partitions => source.demand.paceMs({ partitions } as Round))
+  const paces = () => [1, 3, 400].map(partitions => source.demand.paceMs({ partitions, roundTripMs: 1 } as Round))
   deepEqual(paces(), [0, 0, 0])
   source.rounds(500)
   deepEqual(paces(), [0, 2, 5])
+})
+
+test('a distant source shares a slot without a pause, until the responses outgrow one connection', () => {
+  for (const roundTripMs of [50, 200]) {
+    const source = new Source()
+    const live = { roundTripMs, everyMs: roundTripMs / 3, bytes: 400_000, tookMs: roundTripMs + 10 }
+    equal(source.rounds(500, live), true)
+    equal(source.demand.paceMs({ partitions: 400, roundTripMs } as Round), 0)
+    equal(source.rounds(50, { ...live, bytes: 500, tookMs: 4 * roundTripMs }), true)
+    equal(source.rounds(50, { ...live, tookMs: 4 * roundTripMs }), false)
+  }
 })

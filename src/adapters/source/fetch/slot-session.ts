@@ -1,8 +1,8 @@
 /**
- * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed, and
- * no method visits the others.
+ * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed.
  */
 
+import type { Mutable } from '../../../core/mutable.ts'
 import { offsetToWire } from '../../../core/offset.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
@@ -12,6 +12,8 @@ import type { SourceConnectionSettings } from '../../../link/ports/index.ts'
 import type { FetchLimits, PartitionResponse, RequestedPartition } from './fetch-exchange.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 
+/** The search for quiet partitions visits all of them, so it does not run in every round. */
+const SEARCH_MS = 250
 const NO_SESSION = 0
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
@@ -25,15 +27,15 @@ const sessionErrors: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
 ])
 
-/** A partition as the broker has cached it in the session. */
+/** A partition as the broker has cached it in the session. It is also its entry in a request. */
 interface KnownPartition {
   readonly topic: string
   readonly topicId: Uuid
   readonly partition: number
-  leaderEpoch: number
-  fetchOffset: number
+  currentLeaderEpoch: number
+  fetchOffset: bigint
   /** The limit that was last sent. */
-  bytesMax: number
+  partitionMaxBytes: number
   /** The partition's last response, unless that was an error. */
   lastResponse: PartitionResponse | undefined
   /** Undefined while the slot does not want the partition's responses. */
@@ -43,17 +45,27 @@ interface KnownPartition {
 export interface PolledPartition extends RequestedPartition {
   /** Every request since then has fetched the partition, and no response has had news for its sink. */
   readonly sinceMs: number
+  /** False once it has been dropped. */
+  readonly isPolled: boolean
 }
 
 interface Polled extends PolledPartition {
+  fetchOffset: number
+  sinceMs: number
+  isPolled: boolean
+  /** The number of the last response that had a part for it. */
+  listedIn: number
   known: KnownPartition | undefined
 }
 
 type RequestTopic = Input<typeof FetchRequest>['topics'][number]
 type RequestPartition = RequestTopic['partitions'][number]
 
-/** By partition, its response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
-export type SessionResponses = ReadonlyMap<PolledPartition, PartitionResponse | undefined>
+/** Each partition's response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
+export type SessionResponses = readonly {
+  readonly polled: PolledPartition
+  readonly part: PartitionResponse | undefined
+}[]
 
 /** Allows one request at a time. The caller must call `broken` after a failed one. */
 export class SlotSession {
@@ -62,13 +74,17 @@ export class SlotSession {
   #usesTopicIds = false
   /** By topic id or name, and partition. */
   readonly #known = new Map<string, Map<number, KnownPartition>>()
-  /** In the order in which they were added. */
   readonly #polled = new Map<PartitionFetch, Polled>()
   /** Those that are new since the last response that was not throttled. */
   readonly #unconfirmed = new Set<Polled>()
   /** The next request removes them from the broker's session, unless they are added again. */
   readonly #dropped = new Set<KnownPartition>()
+  /** Those whose fetch offset has moved since the last request. */
+  #advanced: Polled[] = []
   #withoutTopicId = 0
+  #responses = 0
+  /** The `dueMs` from which the next search for quiet partitions runs. */
+  #searchFromMs = Number.NEGATIVE_INFINITY
 
   get size(): number {
     return this.#polled.size
@@ -81,15 +97,24 @@ export class SlotSession {
 
   /** Every request fetches the partition at this offset, until it is dropped. */
   add({ partition, route, fetchOffset }: RequestedPartition, nowMs: number): void {
-    const polled = { partition, route, fetchOffset, sinceMs: nowMs, known: undefined }
+    const polled = { partition, route, fetchOffset, sinceMs: nowMs, isPolled: true, listedIn: 0, known: undefined }
     this.#polled.set(partition, polled)
     this.#unconfirmed.add(polled)
     if (route.topicId === ZERO_UUID) this.#withoutTopicId++
   }
 
+  /** Takes a partition of the last response, before the next request. */
+  advance(partition: PolledPartition, fetchOffset: number, nowMs: number): void {
+    const polled = partition as Polled
+    if (fetchOffset !== polled.fetchOffset) this.#advanced.push(polled)
+    polled.fetchOffset = fetchOffset
+    polled.sinceMs = nowMs
+  }
+
   drop(partition: PartitionFetch): void {
     const polled = this.#polled.get(partition)
     if (!polled) return
+    polled.isPolled = false
     this.#polled.delete(partition)
     this.#unconfirmed.delete(polled)
     if (polled.route.topicId === ZERO_UUID) this.#withoutTopicId--
@@ -134,6 +159,9 @@ export class SlotSession {
       this.#dropped.delete(known)
       if (update(known, polled, limits)) named.push(known)
     }
+    for (const polled of this.#advanced)
+      if (polled.isPolled && polled.known && update(polled.known, polled, limits)) named.push(polled.known)
+    this.#advanced = []
     return {
       replicaState: {},
       maxWaitMs: limits.waitMs,
@@ -158,31 +186,37 @@ export class SlotSession {
 
   /**
    * Consumes a successful response to the last request. The result has the partitions that the broker has reported, the
-   * new ones, and those that were added before `dueMs`.
+   * new ones, and those that have had no news since `dueMs`.
    */
   responsesOf(response: FetchResponse, dueMs: number): SessionResponses {
     const omitsUnchanged = this.#epoch > INITIAL_EPOCH
     this.#id = response.sessionId
     this.#epoch = this.#id === NO_SESSION ? INITIAL_EPOCH : nextEpoch(this.#epoch)
-    const parts = new Map<Polled, PartitionResponse | undefined>()
+    const parts: SessionResponses[number][] = []
+    const number = ++this.#responses
+    const list = (polled: Polled, part: PartitionResponse | undefined): void => {
+      if (polled.listedIn !== number) parts.push({ polled, part })
+      polled.listedIn = number
+    }
     for (const topic of response.responses) {
       const ofTopic = this.#known.get(this.#keyOf(topic))
       for (const part of topic.partitions) {
         const known = ofTopic?.get(part.partitionIndex)
         // Keep it even if the slot no longer wants it, because the broker reports a change only once.
-        if (known) known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part) : undefined
-        if (known?.polled) parts.set(known.polled, part)
+        if (known)
+          known.lastResponse = part.errorCode === ErrorCode.NONE ? withoutNews(part, known.lastResponse) : undefined
+        if (known?.polled) list(known.polled, part)
       }
     }
     // A throttled response omits partitions that have changed, too.
     if (response.throttleTimeMs > 0) return parts
-    for (const polled of this.#polled.values()) {
-      if (polled.sinceMs > dueMs) break
-      this.#unconfirmed.add(polled)
-    }
-    for (const polled of this.#unconfirmed)
-      if (!parts.has(polled)) parts.set(polled, omitsUnchanged ? polled.known?.lastResponse : undefined)
+    const listUnchanged = (polled: Polled): void =>
+      list(polled, omitsUnchanged ? polled.known?.lastResponse : undefined)
+    this.#unconfirmed.forEach(listUnchanged)
     this.#unconfirmed.clear()
+    if (this.#searchFromMs > dueMs) return parts
+    this.#searchFromMs = dueMs + SEARCH_MS
+    for (const polled of this.#polled.values()) if (polled.sinceMs <= dueMs) listUnchanged(polled)
     return parts
   }
 
@@ -200,9 +234,9 @@ export class SlotSession {
       topic,
       topicId,
       partition,
-      leaderEpoch: -1,
-      fetchOffset: -1,
-      bytesMax: 0,
+      currentLeaderEpoch: -1,
+      fetchOffset: -1n,
+      partitionMaxBytes: 0,
       lastResponse: undefined,
       polled: undefined,
     }
@@ -237,42 +271,38 @@ const nextEpoch = (epoch: number): number => (epoch === EPOCH_MAX ? 1 : epoch + 
  * Returns true if the broker must be sent the partition. Small changes of the byte limit are not sent, because it varies
  * with the number of partitions in a fetch.
  */
-function update(known: KnownPartition, { route, fetchOffset }: Polled, { partitionBytesMax }: FetchLimits): boolean {
+function update(known: KnownPartition, polled: Polled, { partitionBytesMax }: FetchLimits): boolean {
+  const { route } = polled
+  const fetchOffset = offsetToWire(polled.fetchOffset)
   const isSame =
     known.fetchOffset === fetchOffset &&
-    known.leaderEpoch === route.leaderEpoch &&
-    partitionBytesMax >= known.bytesMax / 2 &&
-    partitionBytesMax <= known.bytesMax * 2
+    known.currentLeaderEpoch === route.leaderEpoch &&
+    partitionBytesMax >= known.partitionMaxBytes / 2 &&
+    partitionBytesMax <= known.partitionMaxBytes * 2
   if (isSame) return false
   known.fetchOffset = fetchOffset
-  known.leaderEpoch = route.leaderEpoch
-  known.bytesMax = partitionBytesMax
+  known.currentLeaderEpoch = route.leaderEpoch
+  known.partitionMaxBytes = partitionBytesMax
   return true
 }
 
 /** The response to assume while the broker reports no change. It holds no records. */
-const withoutNews = (part: PartitionResponse): PartitionResponse => ({
-  ...part,
-  records: null,
-  abortedTransactions: null,
-  preferredReadReplica: -1,
-})
+function withoutNews(part: PartitionResponse, last: Mutable<PartitionResponse> | undefined): PartitionResponse {
+  if (!last) return { ...part, records: null, abortedTransactions: null, preferredReadReplica: -1 }
+  last.highWatermark = part.highWatermark
+  last.lastStableOffset = part.lastStableOffset
+  last.logStartOffset = part.logStartOffset
+  return last
+}
 
 /** Consecutive partitions of a topic share an entry; a topic may have several. */
 function byTopic(partitions: readonly KnownPartition[]): RequestTopic[] {
   const topics: { topic: string; topicId: Uuid; partitions: RequestPartition[] }[] = []
-  for (const { topic, topicId, partition, leaderEpoch, fetchOffset, bytesMax } of partitions) {
-    let last = topics.at(-1)
-    if (last?.topic !== topic || last.topicId !== topicId) {
-      last = { topic, topicId, partitions: [] }
-      topics.push(last)
-    }
-    last.partitions.push({
-      partition,
-      currentLeaderEpoch: leaderEpoch,
-      fetchOffset: offsetToWire(fetchOffset),
-      partitionMaxBytes: bytesMax,
-    })
+  for (const entry of partitions) {
+    const { topic, topicId } = entry
+    const last = topics.at(-1)
+    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(entry)
+    else topics.push({ topic, topicId, partitions: [entry] })
   }
   return topics
 }

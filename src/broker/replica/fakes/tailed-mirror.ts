@@ -1,5 +1,6 @@
 /** Two nodes that keep only a tail, and two brokers with full copies, mirror one partition. For tests. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import { ManualClock } from '../../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../../core/fakes/seeded-random.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
@@ -71,9 +72,9 @@ export class Mirror {
   }
 
   /** Lets the time pass that the work needs. */
-  async done<T>(work: Promise<T>): Promise<T> {
+  async done<T>(work: MaybePromise<T>): Promise<T> {
     let isDone = false
-    work
+    Promise.resolve(work)
       .then(
         () => {},
         () => {},

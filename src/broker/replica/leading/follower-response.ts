@@ -3,7 +3,7 @@
  * until the next leader epoch, or builds a wrong index of aborted transactions.
  */
 import assert from 'node:assert/strict'
-import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
+import { BatchCursor, sharedCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
 import { decodeControlRecord } from '../../../kafka/protocol/batches/control-batch.ts'
 import type { Replica } from '../replica.ts'
@@ -20,24 +20,30 @@ export function responseForFollower(
   records: Buffer,
   from: { readonly fetchOffset: number },
 ): Buffer {
-  const { name, leaderEpoch } = partition
-  const cursor = new BatchCursor()
+  const { leaderEpoch } = partition
+  const cursor = sharedCursor
   let next = from.fetchOffset
   let first: number | undefined
   let holdsMarkers = false
   for (let at = 0; at < records.length; at += cursor.sizeBytes) {
-    assert(cursor.moveTo(records, at) === 'whole', `${name}: followers get whole batches`)
-    assert(cursor.lastOffset >= next && (first === undefined || cursor.baseOffset >= next), `${name}: batches ascend`)
-    assert(
-      cursor.leaderEpoch >= 0 && cursor.leaderEpoch <= leaderEpoch,
-      `${name}: epoch ${cursor.leaderEpoch} has not begun`,
+    assertRule(partition, cursor.moveTo(records, at) === 'whole', 'followers get whole batches')
+    assertRule(
+      partition,
+      cursor.lastOffset >= next && (first === undefined || cursor.baseOffset >= next),
+      'batches ascend',
     )
+    if (cursor.leaderEpoch < 0 || cursor.leaderEpoch > leaderEpoch)
+      assert.fail(`${partition.name}: epoch ${cursor.leaderEpoch} has not begun`)
     first ??= cursor.baseOffset
     holdsMarkers ||= cursor.isControl
     next = cursor.lastOffset + 1
   }
-  assert(next - (first ?? next) <= OFFSETS_SPAN_MAX, `${name}: an answer spans more than a segment can`)
+  assertRule(partition, next - (first ?? next) <= OFFSETS_SPAN_MAX, 'an answer spans more than a segment can')
   return holdsMarkers ? untilProducerReturns(records) : records
+}
+
+function assertRule(partition: Replica, isKept: boolean, rule: string): void {
+  if (!isKept) assert.fail(`${partition.name}: ${rule}`)
 }
 
 /**

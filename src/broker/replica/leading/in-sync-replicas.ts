@@ -118,7 +118,9 @@ export class InSyncReplicas {
    */
   end(logEndOffset: number): number {
     let end = logEndOffset
-    for (const [id, follower] of this.#followers) {
+    for (const id of this.#assignment.replicas) {
+      const follower = this.#followers.get(id)
+      if (!follower) continue
       const shared = Math.min(follower.endOffset, follower.truncatedTo)
       if (shared < end && (this.#mayBeMember(id) || this.#isJoining(follower, { id, logEndOffset }))) end = shared
     }

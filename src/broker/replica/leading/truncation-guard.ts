@@ -106,11 +106,12 @@ export class TruncationGuard {
   }
 
   /** Sees a follower's fetch request first. Throws PartitionUnavailable if a response could destroy committed data. */
-  checkFetch(key: string, fetch: { target: FetchTarget; follower: Follower; led: Partition | undefined }): void {
-    const { target, follower, led } = fetch
+  checkFetch(target: FetchTarget, follower: Follower, led: Partition | undefined): void {
     if (led && target.lastFetchedEpoch === led.leaderEpoch && target.fetchOffset > led.log.logEndOffset)
       this.#overtaken(led, follower, target.fetchOffset)
-    const comparison = this.#comparisons.size > 0 ? this.#comparisons.get(key) : undefined
+    if (this.#comparisons.size === 0) return
+    const key = replicaKey(target.topicId, target.partition)
+    const comparison = this.#comparisons.get(key)
     if (!comparison || !this.#followersOf(comparison.identity).includes(follower.replicaId)) return
     const reported = { ...follower, epoch: target.lastFetchedEpoch, endOffset: target.fetchOffset }
     if (comparison.state === 'confirmed') return this.#checkLateFollower(comparison, reported)

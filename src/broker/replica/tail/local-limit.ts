@@ -1,6 +1,7 @@
 /** Keeps the mirror logs of a node within `lockstep.log.local.max.bytes`, by dropping segments and delaying appends. */
 import { forEachBounded } from '../../../core/async/bounded-work.ts'
 import { type Clock, sharedSleep, sleep } from '../../../core/async/clock.ts'
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import type { DropEvidence } from '../../../core/vocabulary/evidence.ts'
 import { HIDDEN_SHARE_MAX } from '../../../core/vocabulary/visible-end.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
@@ -42,6 +43,8 @@ const FULL_MS = 15_000
 
 /** An empty log gives up no copy, so one broker is enough for it. Otherwise it would fill the node with history. */
 const copiesToSkip = ({ log }: TailedReplica): number | undefined => (log.sizeBytes === 0 ? 1 : undefined)
+
+type Leader = TailedReplica & { readonly commitBlocker: string | undefined }
 
 export class LocalLimit {
   readonly #options: LocalLimitOptions
@@ -90,16 +93,19 @@ export class LocalLimit {
   }
 
   /** Runs the append of a leader once there is room. Rejects with PartitionUnavailable if none is made in time. */
-  async whenRoom<T>(
-    replica: TailedReplica & { readonly commitBlocker: string | undefined },
-    bytes: number,
-    append: () => Promise<T>,
-  ): Promise<T> {
-    const { bytesMax, clock } = this.#options
+  whenRoom<T>(replica: Leader, bytes: number, append: () => MaybePromise<T>): MaybePromise<T> {
+    return this.#isFull(replica, bytes) ? this.#awaitRoom(replica, bytes, append) : this.counting(bytes, append)
+  }
+
+  #isFull(replica: TailedReplica, bytes: number): boolean {
+    const limit = this.#options.bytesMax * (replica.log.sizeBytes > 0 ? SHARE.reserved : 1)
+    return this.#usedBytes >= limit || this.#wouldCrowdOut(replica, bytes, SHARE.blocked)
+  }
+
+  async #awaitRoom<T>(replica: Leader, bytes: number, append: () => MaybePromise<T>): Promise<T> {
+    const { clock } = this.#options
     const untilMs = clock.monotonicMs() + WAIT_MS
-    const isFull = (): boolean =>
-      this.#usedBytes >= bytesMax * (replica.log.sizeBytes > 0 ? SHARE.reserved : 1) ||
-      this.#wouldCrowdOut(replica, bytes, SHARE.blocked)
+    const isFull = (): boolean => this.#isFull(replica, bytes)
     while (isFull() && !replica.unavailable && !this.#isClosed) {
       await this.sweep()
       if (!isFull()) break
@@ -126,17 +132,21 @@ export class LocalLimit {
       await sleep(this.#options.clock, FOLLOWER_BACKOFF_MS)
   }
 
-  async counting<T>(bytes: number, append: () => Promise<T>): Promise<T> {
+  /** `append` must not throw, but may reject. */
+  counting<T>(bytes: number, append: () => MaybePromise<T>): MaybePromise<T> {
     this.#usedBytes += bytes
     this.#appendingBytes += bytes
-    try {
-      return await append()
-    } finally {
-      this.#appendingBytes -= bytes
-      this.#generationBytes += bytes
-      if (this.#generationBytes >= GENERATION_SHARE * this.#options.bytesMax) this.#endGeneration()
-      if (this.#usedBytes > SHARE.high * this.#options.bytesMax) void this.sweep()
-    }
+    const result = append()
+    if (result instanceof Promise) return result.finally(() => this.#appended(bytes))
+    this.#appended(bytes)
+    return result
+  }
+
+  #appended(bytes: number): void {
+    this.#appendingBytes -= bytes
+    this.#generationBytes += bytes
+    if (this.#generationBytes >= GENERATION_SHARE * this.#options.bytesMax) this.#endGeneration()
+    if (this.#usedBytes > SHARE.high * this.#options.bytesMax) void this.sweep()
   }
 
   /** Measures the logs, and drops segments if they are too large. Never rejects. */

@@ -2,6 +2,7 @@
 
 import { ByteBudget } from '../../../core/async/byte-budget.ts'
 import { repeat, sharedSleep, type Timer } from '../../../core/async/clock.ts'
+import type { Pending } from '../../../core/async/maybe-promise.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { LostRange } from '../../../core/vocabulary/lost-range.ts'
 import { EARLIEST, type ProducerState } from '../../../kafka/client/partition-requests.ts'
@@ -139,12 +140,12 @@ export class LogTails {
    * Resolves when the leader knows the producers and open transactions of the whole log, or no replica can know them.
    * It must not append before. Rejects with PartitionUnavailable.
    */
-  async completeProducers(replica: LedReplica): Promise<void> {
-    if (replica.log.tail.knowsProducers) return
+  completeProducers(replica: LedReplica): Pending {
+    if (replica.log.tail.knowsProducers) return undefined
     const running =
       this.#completing.get(replica) ?? this.#complete(replica).finally(() => this.#completing.delete(replica))
     this.#completing.set(replica, running)
-    await running
+    return running
   }
 
   /** Gives the brokers a moment to join the ISR after the log has gone back to them, so that a stop keeps them all. */
@@ -202,7 +203,7 @@ export class LogTails {
       if (this.brokers.outOfRange.delete(replica)) this.#followBrokersStart(replica).catch(() => {})
       if (this.#hasMissedTruncation(replica)) this.#resign(replica)
       // Consumers of a paused mirror need the last stable offset too.
-      else if (!replica.log.tail.knowsProducers) this.completeProducers(replica).catch(() => {})
+      else this.completeProducers(replica)?.catch(() => {})
     }
     for (const replica of this.#options.hosted)
       if (replica.settings.compacts && replica.log.tail.dropped.length > 1) this.#forgetSizes(replica)

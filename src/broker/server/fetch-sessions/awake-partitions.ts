@@ -40,8 +40,9 @@ export interface SleepParts {
 export class AwakePartitions {
   /** In the order in which they are read. */
   readonly #awake = new Set<SessionPartition>()
-  /** With the function that stops watching the replica. */
-  readonly #asleep = new Map<SessionPartition, () => void>()
+  /** Those that have slept since all last woke. Each keeps watching its replica, because it will soon sleep again. */
+  readonly #watching = new Map<SessionPartition, { readonly replica: Replica; readonly stop: () => void }>()
+  #asleep = 0
   readonly #listeners = new Set<() => void>()
   /** Of the sleeping partitions. An abandoned session stays in the cache, and must not keep its connection and image. */
   #reader: SessionReader | undefined
@@ -69,8 +70,7 @@ export class AwakePartitions {
 
   /** A partition that is awake keeps its place. */
   wake(partition: SessionPartition): void {
-    this.#asleep.get(partition)?.()
-    this.#asleep.delete(partition)
+    if (this.#isAsleep(partition)) this.#asleep--
     this.#awake.add(partition)
     this.#hasWoken = true
     for (const listener of this.#listeners) listener()
@@ -82,34 +82,49 @@ export class AwakePartitions {
   }
 
   remove(partition: SessionPartition): void {
-    this.#asleep.get(partition)?.()
-    this.#asleep.delete(partition)
+    if (this.#isAsleep(partition)) this.#asleep--
+    this.#watching.get(partition)?.stop()
+    this.#watching.delete(partition)
     this.#awake.delete(partition)
   }
 
   /** Call it once the client has been sent `result`. The partition sleeps if another read would find the same. */
   sleepIfQuiet(
     partition: SessionPartition,
-    read: { readonly target: FetchTarget; readonly result: FetchedPartition },
+    read: { readonly target: FetchTarget | undefined; readonly result: FetchedPartition },
     { reader, replicas, clock, sleepMsMax }: SleepParts,
   ): void {
-    if (this.#awake.size + this.#asleep.size < PARTITIONS_MIN) return
+    if (this.#awake.size + this.#asleep < PARTITIONS_MIN) return
     const replica = quietReplica(replicas, read, reader)
     if (!replica || !this.#awake.delete(partition)) return
     this.#reader = reader
-    this.#asleep.set(
-      partition,
-      replica.watch(() => this.wake(partition)),
-    )
+    this.#asleep++
+    if (this.#watching.get(partition)?.replica !== replica) this.#watch(partition, replica)
     // This also removes the watchers of a session that its client has abandoned.
-    this.#timer ??= clock.after(Math.min(sleepMsMax, SLEEP_MS_MAX), () => this.#wakeAll())
+    this.#timer ??= clock.after(Math.min(sleepMsMax, SLEEP_MS_MAX), this.#wakeAll.bind(this))
+  }
+
+  #isAsleep(partition: SessionPartition): boolean {
+    return !this.#awake.has(partition) && this.#watching.has(partition)
+  }
+
+  #watch(partition: SessionPartition, replica: Replica): void {
+    this.#watching.get(partition)?.stop()
+    const stop = replica.watch(() => {
+      if (!this.#awake.has(partition)) this.wake(partition)
+    })
+    this.#watching.set(partition, { replica, stop })
   }
 
   #wakeAll(): void {
     this.#timer?.cancel()
     this.#timer = undefined
     this.#reader = undefined
-    for (const partition of this.#asleep.keys()) this.wake(partition)
+    for (const [partition, { stop }] of this.#watching) {
+      stop()
+      if (!this.#awake.has(partition)) this.wake(partition)
+    }
+    this.#watching.clear()
   }
 }
 
@@ -129,7 +144,8 @@ function quietReplica(
   { target, result }: Parameters<AwakePartitions['sleepIfQuiet']>[1],
   reader: SessionReader,
 ): Replica | undefined {
-  if (result.errorCode !== ErrorCode.NONE || result.divergingEpoch || result.records.length > 0) return undefined
+  if (!target || result.errorCode !== ErrorCode.NONE || result.divergingEpoch || result.records.length > 0)
+    return undefined
   try {
     const { topicId, partition, fetchOffset } = target
     const led = reader.fromAnyReplica ? undefined : replicas.lookup(topicId, partition)

@@ -62,21 +62,15 @@ export function beginRound(
   if (session.epoch !== sessionEpoch) return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH }
   if (session.usesTopicIds !== of.version >= TOPIC_ID_VERSION)
     return { errorCode: ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR }
-  const wanted = wantedPartitions(request)
-  session.update(wanted, forgottenIn(request))
+  session.update(request)
   if (session.size === 0) {
     cache.remove(session.id)
-    return withoutSession(wanted)
+    return withoutSession(wantedPartitions(request))
   }
   cache.touch(session)
   session.epoch = nextEpoch(session.epoch)
   return nextOfSession(session)
 }
-
-const forgottenIn = (request: FetchRequest) =>
-  request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
-    partitions.map(partition => ({ topic, topicId, partition })),
-  )
 
 const withoutSession = (wanted: ReadonlyMap<string, WantedPartition>): FetchRound => ({
   wanted: () => [...wanted.values()],

@@ -2,8 +2,10 @@
  * An incremental fetch session (KIP-227): the partitions that one client fetches over and over; kept by the session
  * cache.
  */
+
+import type { FetchRequest } from '../../../kafka/protocol/messages/01-fetch.ts'
 import { AwakePartitions } from './awake-partitions.ts'
-import { type NamedPartition, partitionKey, SessionPartition, type WantedPartition } from './session-partition.ts'
+import { SessionPartition, topicKey } from './session-partition.ts'
 
 /** The epoch after the highest is 1: 0 starts a session. */
 const EPOCH_MAX = 2 ** 31 - 1
@@ -25,7 +27,9 @@ export class FetchSession {
   /** Size when it was last used, which is what evictions compare. */
   rankedSize: number
   readonly awake = new AwakePartitions()
-  readonly #partitions = new Map<string, SessionPartition>()
+  /** By `topicKey` and partition. */
+  readonly #partitions = new Map<string, Map<number, SessionPartition>>()
+  #size = 0
 
   constructor(options: {
     id: number
@@ -39,29 +43,43 @@ export class FetchSession {
     this.usesTopicIds = options.usesTopicIds
     this.createdMs = options.nowMs
     this.lastUsedMs = options.nowMs
-    for (const partition of options.partitions) {
-      this.#partitions.set(partitionKey(partition), partition)
-      this.awake.wake(partition)
-    }
-    this.rankedSize = this.#partitions.size
+    for (const partition of options.partitions) this.awake.wake(this.#add(partition))
+    this.rankedSize = this.#size
   }
 
   get size(): number {
-    return this.#partitions.size
+    return this.#size
   }
 
   /** Takes over what a request changes: new partitions come last, those known keep their place. */
-  update(wanted: ReadonlyMap<string, WantedPartition>, forgotten: readonly NamedPartition[]): void {
-    for (const [key, one] of wanted) {
-      const partition = this.#partitions.get(key) ?? new SessionPartition(one)
-      partition.update(one.requested)
-      this.#partitions.set(key, partition)
-      this.awake.wake(partition)
-    }
-    for (const key of forgotten.map(partitionKey)) {
-      const partition = this.#partitions.get(key)
-      if (partition) this.awake.remove(partition)
-      this.#partitions.delete(key)
-    }
+  update({ topics, forgottenTopicsData }: Pick<FetchRequest, 'topics' | 'forgottenTopicsData'>): void {
+    for (const named of topics)
+      for (const requested of named.partitions) {
+        const { topic, topicId } = named
+        const { partition: index } = requested
+        const partition =
+          this.#partitions.get(topicKey(named))?.get(index) ??
+          this.#add(new SessionPartition({ topic, topicId, partition: index, requested }))
+        partition.update(requested)
+        this.awake.wake(partition)
+      }
+    for (const named of forgottenTopicsData) for (const index of named.partitions) this.#forget(topicKey(named), index)
+  }
+
+  #add(partition: SessionPartition): SessionPartition {
+    const key = topicKey(partition)
+    this.#partitions.set(key, (this.#partitions.get(key) ?? new Map()).set(partition.partition, partition))
+    this.#size++
+    return partition
+  }
+
+  #forget(key: string, index: number): void {
+    const ofTopic = this.#partitions.get(key)
+    const partition = ofTopic?.get(index)
+    if (!ofTopic || !partition) return
+    this.awake.remove(partition)
+    ofTopic.delete(index)
+    if (ofTopic.size === 0) this.#partitions.delete(key)
+    this.#size--
   }
 }

@@ -12,7 +12,7 @@ export type PartitionResponse = Input<typeof FetchResponse>['responses'][number]
 export type RequestedPartition = FetchRequest['topics'][number]['partitions'][number]
 
 /** Topic and partition as a request names them: by name (id zero), or by id. */
-export interface NamedPartition {
+interface NamedPartition {
   readonly topic: string
   readonly topicId: Uuid
   readonly partition: number
@@ -23,8 +23,8 @@ export interface WantedPartition extends NamedPartition {
   readonly requested: RequestedPartition
 }
 
-export const partitionKey = ({ topic, topicId, partition }: NamedPartition): string =>
-  `${topicId === ZERO_UUID ? topic : topicId}:${partition}`
+export const topicKey = ({ topic, topicId }: Omit<NamedPartition, 'partition'>): string =>
+  topicId === ZERO_UUID ? topic : topicId
 
 /** The partitions of a request; of one named twice the last counts, in the place of the first. */
 export function wantedPartitions(request: FetchRequest): Map<string, WantedPartition> {
@@ -32,7 +32,7 @@ export function wantedPartitions(request: FetchRequest): Map<string, WantedParti
   for (const { topic, topicId, partitions } of request.topics)
     for (const requested of partitions) {
       const one = { topic, topicId, partition: requested.partition, requested }
-      wanted.set(partitionKey(one), one)
+      wanted.set(`${topicKey(one)}:${one.partition}`, one)
     }
   return wanted
 }

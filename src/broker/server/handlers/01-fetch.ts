@@ -28,7 +28,7 @@ import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
 import { beginRound, type PartitionWithResponse, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
 import { type PartitionResponse, SessionPartition, type WantedPartition } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
-import { type RedirectedFetch, redirectedFetch } from '../redirected-fetch.ts'
+import { redirectedFetch } from '../redirected-fetch.ts'
 import { resolveFetched } from '../resolve-topic.ts'
 
 /** KAFKA_STORAGE_ERROR is unknown to clients up to this version. */
@@ -63,27 +63,21 @@ export const fetch = handlerOf(FetchApi, {
     const deadlineMs = clock.monotonicMs() + request.maxWaitMs
     const endpoints = new Map<number, NodeEndpoint>()
     const read = async (): Promise<Read[]> => {
-      const resolved = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
-      const redirected = replicaId === CONSUMER_REPLICA_ID ? redirectedOf(broker, request, { resolved, origin }) : NONE
-      const targets = resolved
-        .map(one => (redirected.has(one) ? undefined : one.target))
-        .filter(one => one !== undefined)
+      const reads = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
+      const isRedirected = replicaId === CONSUMER_REPLICA_ID && redirect(broker, request, { reads, origin })
+      const all = reads.map(({ target }) => target)
+      const targets = all.every(target => target !== undefined) ? all : all.filter(target => target !== undefined)
       // Whoever is sent elsewhere need not wait for the others.
-      const maxWaitMs = redirected.size > 0 ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
-      const onWake = resolved.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
-      const fetched = (
-        await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
-      ).values()
-      const { image } = broker.controller
-      return resolved.map(one => {
-        const { wanted, topic, errorCode } = one
-        const elsewhere = redirected.get(one)
-        const target = elsewhere ? undefined : one.target
-        const result = elsewhere?.result ?? (target ? fetched.next().value : undefined) ?? missingPartition(errorCode)
-        const here = responseOf(result, { wanted, topic, origin, image, endpoints })
-        const response = elsewhere ? { ...here, preferredReadReplica: elsewhere.replica } : here
-        return { wanted, response, target, result, isRedirected: elsewhere !== undefined }
+      const maxWaitMs = isRedirected ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
+      const onWake = reads.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
+      const fetched = await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
+      const about = { origin, image: broker.controller.image, endpoints }
+      let index = 0
+      reads.forEach(read => {
+        if (read.target) read.result = fetched[index++] ?? read.result
+        read.response = responseOf(read, about)
       })
+      return reads
     }
     let responses = await read()
     const mayWait = (): boolean => clock.monotonicMs() < deadlineMs && !client.signal.aborted
@@ -94,8 +88,9 @@ export const fetch = handlerOf(FetchApi, {
     // A request that waits for more bytes would read all its records again whenever a partition wakes.
     if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
       const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
-      for (const { wanted, target, result } of responses)
-        if (target && wanted instanceof SessionPartition) awake.sleepIfQuiet(wanted, { target, result }, parts)
+      responses.forEach(read => {
+        if (read.wanted instanceof SessionPartition) awake.sleepIfQuiet(read.wanted, read, parts)
+      })
     }
     return {
       throttleTimeMs: 0,
@@ -128,22 +123,34 @@ export const fetch = handlerOf(FetchApi, {
 const EMPTY = Buffer.alloc(0)
 const CONSUMER_REPLICA_ID = -1
 const DEBUGGING_REPLICA_ID = -2
-const NONE: ReadonlyMap<Resolved, RedirectedFetch> = new Map()
 
-/** A wanted partition, with what to read or why there is nothing to read. */
-interface Resolved {
-  readonly wanted: WantedPartition
-  readonly topic: TopicImage | undefined
-  readonly errorCode: number
-  readonly target: FetchTarget | undefined
-}
-
-/** A partition's result, and its response. `target` is absent unless it was read here. */
+/** A wanted partition. `target` is absent unless it is read here, and the read then replaces the result. */
 interface Read extends PartitionWithResponse {
-  readonly target: FetchTarget | undefined
-  readonly result: FetchedPartition
-  readonly isRedirected: boolean
+  readonly topic: TopicImage | undefined
+  target: FetchTarget | undefined
+  result: FetchedPartition
+  response: PartitionResponse
+  /** The broker to which the consumer is sent, or -1. */
+  readReplica: number
 }
+
+const UNREAD = refusedFetch(ErrorCode.UNKNOWN_SERVER_ERROR)
+const NO_RESPONSE: PartitionResponse = {
+  partitionIndex: -1,
+  errorCode: UNREAD.errorCode,
+  highWatermark: -1n,
+  abortedTransactions: null,
+  records: EMPTY,
+}
+
+const readOf = (wanted: WantedPartition, result: FetchedPartition, topic?: TopicImage, target?: FetchTarget): Read => ({
+  wanted,
+  topic,
+  target,
+  result,
+  response: NO_RESPONSE,
+  readReplica: -1,
+})
 
 function readerOf(request: FetchRequest, { image, client, version }: RequestOrigin, replicaId: number): SessionReader {
   return {
@@ -159,8 +166,8 @@ function readerOf(request: FetchRequest, { image, client, version }: RequestOrig
 
 /** False if only a partition that has woken has ended the wait, so that the request can read it and wait on. */
 function isDue(reads: readonly Read[], { minBytes }: FetchRequest, reader: SessionReader): boolean {
-  const isUrgent = ({ wanted, response, target, result, isRedirected }: Read): boolean =>
-    isRedirected ||
+  const isUrgent = ({ wanted, response, target, result, topic }: Read): boolean =>
+    (topic !== undefined && !target) ||
     (target !== undefined && (result.errorCode !== ErrorCode.NONE || result.divergingEpoch !== undefined)) ||
     (reader.replicaId >= 0 && wanted instanceof SessionPartition && wanted.lacks(response))
   return reads.reduce((sum, { result }) => sum + result.records.length, 0) >= minBytes || reads.some(isUrgent)
@@ -191,16 +198,15 @@ function readableByConsumer(broker: BrokerContext, origin: RequestOrigin): Reada
  * Partitions that the image lacks, or that the asker may not read, are answered without being looked up, and do not end
  * the wait of the others.
  */
-function resolve(image: MetadataImage, wanted: WantedPartition, readable: Readable): Resolved {
+function resolve(image: MetadataImage, wanted: WantedPartition, readable: Readable): Read {
   const { partition, requested } = wanted
   const inSession = wanted instanceof SessionPartition ? wanted : undefined
   const name =
     wanted.topicId === ZERO_UUID ? wanted.topic : (image.topics.get(wanted.topicId)?.name ?? inSession?.topicName)
-  if (!readable(name))
-    return { wanted, topic: undefined, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, target: undefined }
+  if (!readable(name)) return readOf(wanted, missingPartition(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
   const { errorCode, topic } = resolveFetched(image, wanted, inSession?.topicName)
   if (topic && inSession) inSession.topicName = topic.name
-  if (!topic) return { wanted, topic, errorCode, target: undefined }
+  if (!topic) return readOf(wanted, missingPartition(errorCode))
   const target = {
     topicId: topic.id,
     topic: topic.name,
@@ -210,21 +216,21 @@ function resolve(image: MetadataImage, wanted: WantedPartition, readable: Readab
     lastFetchedEpoch: requested.lastFetchedEpoch,
     partitionBytesMax: requested.partitionMaxBytes,
   }
-  return { wanted, topic, errorCode, target }
+  return readOf(wanted, UNREAD, topic, target)
 }
 
-/** Those that are not read here. */
-function redirectedOf(
+/** Marks the partitions whose consumer is sent to another broker. True if there is one. */
+function redirect(
   broker: BrokerContext,
   request: FetchRequest,
-  { resolved, origin }: { readonly resolved: readonly Resolved[]; readonly origin: RequestOrigin },
-): ReadonlyMap<Resolved, RedirectedFetch> {
-  const redirected = resolved.flatMap(one => {
-    const { target, topic } = one
+  { reads, origin }: { readonly reads: readonly Read[]; readonly origin: RequestOrigin },
+): boolean {
+  for (const read of reads) {
+    const { target, topic } = read
     const elsewhere = target && topic && redirectedFetch(broker, request, { target, topic, origin })
-    return elsewhere ? [[one, elsewhere] as const] : []
-  })
-  return new Map(redirected)
+    if (elsewhere) Object.assign(read, { target: undefined, result: elsewhere.result, readReplica: elsewhere.replica })
+  }
+  return reads.some(({ topic, target }) => topic && !target)
 }
 
 /** One result per target, in their order. */
@@ -285,10 +291,8 @@ function byTopic(
 }
 
 function responseOf(
-  result: FetchedPartition,
+  { wanted, topic, result, readReplica }: Read,
   of: {
-    readonly wanted: WantedPartition
-    readonly topic: TopicImage | undefined
     readonly origin: RequestOrigin
     /** The newest: who waited learns where the leader went meanwhile. */
     readonly image: MetadataImage
@@ -296,12 +300,14 @@ function responseOf(
   },
 ): PartitionResponse {
   const { version } = of.origin
-  const { partition } = of.wanted
+  const { partition } = wanted
+  const highWatermark = BigInt(result.highWatermark)
   const response: PartitionResponse = {
     partitionIndex: partition,
     errorCode: errorCodeFor(version, result.errorCode),
-    highWatermark: BigInt(result.highWatermark),
-    lastStableOffset: BigInt(result.lastStableOffset),
+    highWatermark,
+    lastStableOffset:
+      result.lastStableOffset === result.highWatermark ? highWatermark : BigInt(result.lastStableOffset),
     logStartOffset: BigInt(result.logStartOffset),
     abortedTransactions:
       result.abortedTransactions?.map(({ producerId, firstOffset }) => ({
@@ -309,19 +315,16 @@ function responseOf(
         firstOffset: BigInt(firstOffset),
       })) ?? null,
     records: result.records,
-    ...(result.divergingEpoch
-      ? {
-          divergingEpoch: {
-            epoch: result.divergingEpoch.epoch,
-            endOffset: BigInt(result.divergingEpoch.endOffset),
-          },
-        }
-      : {}),
+    preferredReadReplica: readReplica,
+  }
+  if (result.divergingEpoch) {
+    const { epoch, endOffset } = result.divergingEpoch
+    return { ...response, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
   }
   const movedAway =
     result.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || result.errorCode === ErrorCode.FENCED_LEADER_EPOCH
   if (!movedAway || version < CURRENT_LEADER_VERSION) return response
-  const place = of.topic && of.image.topics.get(of.topic.id)?.partitions[partition]
+  const place = topic && of.image.topics.get(topic.id)?.partitions[partition]
   const { leader, endpoint } = currentLeader(of.image, place, of.origin.client.listener)
   if (endpoint) of.endpoints.set(endpoint.nodeId, endpoint)
   return { ...response, currentLeader: leader }

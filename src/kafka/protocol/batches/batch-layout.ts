@@ -41,11 +41,26 @@ export const CODEC_MASK = 0x07
 
 const TWO_32 = 0x1_0000_0000
 
+/** A product with 2^32 is never a small integer to V8, and would cost memory in every object that holds the result. */
+export const fromHalves = (high: number, low: number): number => (high === 0 ? low : high * TWO_32 + low)
+
 /** As `readBigInt64BE`, which makes four bigints for each result. */
 export function int64At(buffer: Buffer, position: number): bigint {
   const value = buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4)
   return Number.isSafeInteger(value) ? BigInt(value) : buffer.readBigInt64BE(position)
 }
+
+/** As `writeBigInt64BE`, which makes several bigints too. */
+export function writeInt64(buffer: Buffer, value: bigint, position: number): void {
+  const number = Number(value)
+  if (!Number.isSafeInteger(number)) return void buffer.writeBigInt64BE(value, position)
+  buffer.writeInt32BE(Math.floor(number / TWO_32), position)
+  buffer.writeInt32BE(number | 0, position + 4)
+}
+
+/** As `subarray`, but a range that covers the buffer costs no view. */
+export const bytesBetween = (buffer: Buffer, start: number, end: number): Buffer =>
+  start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end)
 
 /** Base offset of the batch at `position`. Throws BatchError 'invalid-header' for a negative one or one beyond 2^53. */
 export function baseOffsetAt(buffer: Buffer, position: number): number {
@@ -53,7 +68,7 @@ export function baseOffsetAt(buffer: Buffer, position: number): number {
   if (high < 0 || high > 0x1f_ffff) {
     throw new BatchError('invalid-header', `base offset ${buffer.readBigInt64BE(position)} is not between 0 and 2^53`)
   }
-  return high * TWO_32 + buffer.readUInt32BE(position + 4)
+  return fromHalves(high, buffer.readUInt32BE(position + 4))
 }
 
 /** Size in bytes of the whole batch at `position`, its first 12 bytes included; not checked against anything. */

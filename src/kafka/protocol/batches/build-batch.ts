@@ -12,7 +12,15 @@ import {
   NO_SEQUENCE,
   NO_TIMESTAMP,
 } from './batch-header.ts'
-import { at, attributeBit, CRC_COVERS_FROM, HEADER_BYTES, LOG_OVERHEAD_BYTES, stampBaseOffset } from './batch-layout.ts'
+import {
+  at,
+  attributeBit,
+  CRC_COVERS_FROM,
+  HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
+  stampBaseOffset,
+  writeInt64,
+} from './batch-layout.ts'
 import { compress } from './compression/codecs.ts'
 import { crc32c } from './crc32c.ts'
 import { type RecordInput, recordBodySize, writeRecord } from './record-encoder.ts'
@@ -123,9 +131,9 @@ export function writeHeader(
   batch.writeInt8(2, at.magic)
   batch.writeInt16BE(of.attributes, at.attributes)
   batch.writeInt32BE(of.lastOffsetDelta, at.lastOffsetDelta)
-  batch.writeBigInt64BE(of.baseTimestamp, at.baseTimestamp)
-  batch.writeBigInt64BE(of.maxTimestamp, at.maxTimestamp)
-  batch.writeBigInt64BE(input.producerId ?? NO_PRODUCER_ID, at.producerId)
+  writeInt64(batch, of.baseTimestamp, at.baseTimestamp)
+  writeInt64(batch, of.maxTimestamp, at.maxTimestamp)
+  writeInt64(batch, input.producerId ?? NO_PRODUCER_ID, at.producerId)
   batch.writeInt16BE(input.producerEpoch ?? NO_PRODUCER_EPOCH, at.producerEpoch)
   batch.writeInt32BE(input.baseSequence ?? NO_SEQUENCE, at.baseSequence)
   batch.writeInt32BE(input.records.length, at.recordCount)

@@ -14,6 +14,7 @@ import {
   attributeBit,
   attributesAt,
   baseOffsetAt,
+  bytesBetween,
   lastOffsetAt,
   producerIdAt,
   recordCountAt,
@@ -62,7 +63,8 @@ export function abortedBatchesOf(records: Buffer, listed: readonly AbortedTransa
  */
 export function committedBatches(records: Buffer, aborted: ReadonlySet<number> = NONE, from = 0): Buffer {
   const parts: Buffer[] = []
-  let [keptFrom, end] = [0, 0]
+  let keptFrom = 0
+  let end = 0
   for (let next = nextBatchPosition(records, 0); next !== -1; next = nextBatchPosition(records, end)) {
     const position = end
     end = next
@@ -79,7 +81,7 @@ export function committedBatches(records: Buffer, aborted: ReadonlySet<number> =
     if (isControl(header) || aborted.has(header.baseOffset)) parts.push(placeholder(header, from))
     else parts.push(hasUnusedBelow ? restOf(records, header, from) : withoutTransaction(records, header))
   }
-  return keptFrom === 0 ? records.subarray(0, end) : Buffer.concat([...parts, records.subarray(keptFrom, end)])
+  return keptFrom === 0 ? bytesBetween(records, 0, end) : Buffer.concat([...parts, records.subarray(keptFrom, end)])
 }
 
 /** True for a batch that stands for a marker or aborted records. No broker has a transaction without a producer. */

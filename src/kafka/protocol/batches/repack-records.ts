@@ -8,6 +8,7 @@ import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.ts'
 const RECORD_GROWTH_BYTES_MAX = 12
 /** Sums of deltas below this are exact as numbers. It is almost 9,000 years. */
 const DELTA_MS_MAX = 2 ** 48
+const NOTHING = Buffer.alloc(0)
 
 /** The most that a batch adds to the result, if it is not compressed. */
 export const repackedBytesMax = (sizeBytes: number, recordCount: number): number =>
@@ -82,7 +83,7 @@ class Packer {
   readonly #options: RepackOptions
   /** The most that the records take which are not in a closed batch. */
   #bytesLeft: number
-  #target: Buffer = Buffer.alloc(0)
+  #target: Buffer = NOTHING
   #end = HEADER_BYTES
   #count = 0
   #baseMs = 0

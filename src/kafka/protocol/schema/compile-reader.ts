@@ -65,8 +65,18 @@ class ReaderCompiler {
   }
 
   #declaration(field: AnyField, variable: string): string {
-    if (!isPresent(this.#shape, field) || isTagged(this.#shape, field)) return `let ${variable} = ${defaultText(field)}`
+    if (!isPresent(this.#shape, field) || isTagged(this.#shape, field))
+      return `let ${variable} = ${this.#defaultOf(field)}`
     return `let ${variable}\n${this.#assignment(field, variable)}`
+  }
+
+  /** Each partition of a Fetch response lacks three structs, so all messages share the default of one that has only scalars. */
+  #defaultOf(field: AnyField): string {
+    const isScalar = ({ kind }: AnyField): boolean => kind !== 'array' && kind !== 'struct'
+    if (field.kind !== 'struct' || !Object.values(structOf(field).fields).every(isScalar)) return defaultText(field)
+    const name = `default${this.#functions.length}`
+    this.#functions.push(`const ${name} = Object.freeze(${defaultText(field)})`)
+    return name
   }
 
   #taggedFields(fields: readonly AnyField[]): string {
@@ -97,7 +107,7 @@ switch (tag) {\n${cases.join('\n')}\ndefault: r.skipTo(end) }\n}`
       typeof element === 'string'
         ? `r.${scalarMethod(element, { nullable: false, compact: this.#shape.flexible })}()`
         : `${this.#structFunction(element)}(r)`
-    const fill = `${variable} = []\nfor (let i = 0; i < n; i++) ${variable}.push(${call})`
+    const fill = `${variable} = new Array(n)\nfor (let i = 0; i < n; i++) ${variable}[i] = ${call}`
     return `{ const n = r.${countMethod(encoding)}(${this.#elementBytesMin(element)})
 ${encoding.nullable ? `if (n < 0) ${variable} = null\nelse { ${fill} }` : fill} }`
   }

@@ -2,8 +2,9 @@
  * Bounds-checked reading of Kafka's primitive encodings from a Buffer; called by compiled decoders and by hand-written
  * record frames.
  */
-import { type Uuid, uuidFromBytes, ZERO_UUID } from '../../../core/uuid.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import { DecodeError, type DecodeFailure } from './codec-errors.ts'
+import { uuidAt } from './recent-uuids.ts'
 
 /** Shared by every empty bytes field. */
 export const EMPTY_BYTES: Buffer = Buffer.alloc(0)
@@ -93,7 +94,11 @@ export class Reader {
   }
 
   int64(): bigint {
-    return this.#view.getBigInt64(this.#take(8))
+    const at = this.#take(8)
+    const high = this.#view.getInt32(at)
+    // The two most common values need no allocation.
+    if ((high === 0 || high === -1) && this.#view.getInt32(at + 4) === high) return high === 0 ? 0n : -1n
+    return this.#view.getBigInt64(at)
   }
 
   float64(): number {
@@ -101,9 +106,7 @@ export class Reader {
   }
 
   uuid(): Uuid {
-    const at = this.#take(16)
-    if (this.#view.getBigInt64(at) === 0n && this.#view.getBigInt64(at + 8) === 0n) return ZERO_UUID
-    return uuidFromBytes(this.#buffer.subarray(at, at + 16))
+    return uuidAt(this.#view, this.#take(16))
   }
 
   /** Unsigned varint of at most 31 bits, as Kafka uses for lengths, counts and tags. */

@@ -212,7 +212,7 @@ export class Writer {
       return
     }
     const at = this.#reserve(value.length)
-    value.copy(this.#buffer, at)
+    this.#buffer.set(value, at)
   }
 
   #textBytes(value: string): number {

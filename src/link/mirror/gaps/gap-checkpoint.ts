@@ -1,5 +1,6 @@
 /** Stores what a mirror partition knows about its offset gaps, for the next start and for the next leader. */
 import type { Clock } from '../../../core/async/clock.ts'
+import type { Pending } from '../../../core/async/maybe-promise.ts'
 import type { FetchedBatches } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -23,10 +24,6 @@ export class GapCheckpoint {
     this.#clock = clock
   }
 
-  get isStored(): boolean {
-    return this.#ledger.gaps !== undefined
-  }
-
   /** The source broker whose offset gaps were passed before the keys were checked. */
   get uncheckedReplica(): number | undefined {
     const stored = this.#ledger.gaps
@@ -46,11 +43,11 @@ export class GapCheckpoint {
   }
 
   /** Removes a checkpoint that does not hold for this append. It would seem to hold again after a later restart. */
-  async validate(origin: Origin, logEndOffset: number): Promise<void> {
+  validate(origin: Origin, logEndOffset: number): Pending {
     const stored = this.#checked
-    if (!stored) return
-    if (this.isOfOtherReplica(origin) || logEndOffset < stored.offset || this.#clock.nowMs() < stored.timeMs)
-      await this.#ledger.saveGaps(undefined)
+    if (!stored) return undefined
+    const isVoid = this.isOfOtherReplica(origin) || logEndOffset < stored.offset || this.#clock.nowMs() < stored.timeMs
+    return isVoid ? this.#ledger.saveGaps(undefined) : undefined
   }
 
   /**
@@ -74,9 +71,8 @@ export class GapCheckpoint {
     if (this.#ledger.gaps) await this.#ledger.saveGaps(undefined)
   }
 
-  /** Records in the background, now and then, that the mirror has missed nothing. A lost write only costs an audit. */
+  /** Records in the background, now and then, that a compacted mirror has missed nothing. A lost write only costs an audit. */
   offer(safe: Origin & { readonly atMs: number; readonly offset: number }, compaction: Compaction): void {
-    if (!compaction.isCompacted) return
     const stored = this.#checked
     const { stateEpoch } = this.#ledger
     const deleteRetentionMs = Math.min(compaction.deleteRetentionMs, Number.MAX_SAFE_INTEGER)

@@ -6,12 +6,13 @@
  * whatever is still to repair, unless the stored checkpoint shows that nothing can have expired.
  */
 import type { Clock } from '../../../core/async/clock.ts'
+import type { Pending } from '../../../core/async/maybe-promise.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { restartsAt } from '../../../core/vocabulary/visible-end.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
-import { type FetchedBatches, SourceError, type SourceFailure } from '../../ports/index.ts'
+import { type FetchedBatches, type MirrorLogState, SourceError, type SourceFailure } from '../../ports/index.ts'
 import { ANY_REPLICA } from '../../state/records/source-epochs-record.ts'
 import { appendBatches } from '../partition/append-batches.ts'
 import type { PartitionMetrics } from '../partition/partition-metrics.ts'
@@ -47,6 +48,15 @@ export interface GapGuardOptions extends RepairParts {
   readonly logger: Logger
 }
 
+/** The verified batches of a response, and the log that they continue. */
+export interface Admission {
+  readonly verified: VerifiedBatches
+  readonly before: MirrorLogState
+  /** The batches to append. The guard replaces them with a copy or a repair. */
+  records: Buffer
+  isRepaired: boolean
+}
+
 /** A topic that is not compacted now may have been. Its keys are checked only if that is cheap. */
 const uncompactedOffsetsMax = 1_000_000
 const configAgeMsMax = 1000
@@ -71,6 +81,7 @@ export class GapGuard {
   readonly #checkpoint: GapCheckpoint
   readonly #pace = new AuditPace()
   #coverage: Coverage = { kind: 'interrupted' }
+  readonly #caughtUp: { readonly kind: 'verified'; sinceMs: number } = { kind: 'verified', sinceMs: 0 }
   #keys: KeyCheck = 'done'
   #lag: LagEvidence = 'valid'
   /** Set while the keys are checked without holding up the partition. */
@@ -80,7 +91,8 @@ export class GapGuard {
   #expected: number[] = []
   /** Deleted keys that were reported and have no room. */
   #unrepaired = 0
-  #last: Pick<FetchedBatches, 'replica' | 'leaderEpoch' | 'isFromLeader' | 'highWatermark'> | undefined
+  #last: Pick<FetchedBatches, 'replica' | 'leaderEpoch' | 'isFromLeader'> | undefined
+  #lastHighWatermark: number | undefined
   #sourceCompaction: { readonly value: Compaction; readonly atMs: number } | undefined
 
   constructor(options: GapGuardOptions) {
@@ -105,54 +117,89 @@ export class GapGuard {
     return this.#pending.aborts.length + this.#pending.keys.length > 0
   }
 
-  /** The batches to append for a response. Rejects with NoRoomForMarkers, or if the source cannot be read. */
-  async admit(response: FetchedBatches, verified: VerifiedBatches): Promise<{ records: Buffer; isRepaired: boolean }> {
-    const { log } = this.#options.copies
-    const { logStartOffset, logEndOffset } = log.state()
-    const isSourceIdle = verified.bytes === 0 && response.highWatermark === this.#last?.highWatermark
+  /** Rejects with NoRoomForMarkers, or if the source cannot be read. */
+  admit(response: FetchedBatches, admission: Admission): Pending {
+    const isSourceIdle = admission.records.length === 0 && response.highWatermark === this.#lastHighWatermark
     this.#follow(response)
-    // Most responses need no write, and each `await` would cost more than the checks.
-    if (this.#checkpoint.isStored) await this.#checkStored(response, logEndOffset)
-    this.#resume(response)
-    let records = response.records.subarray(0, verified.bytes)
-    const isCaughtUp = verified.nextOffset >= response.highWatermark
-    if (this.#background && (await this.#background.conclude(records))) this.#keys = 'done'
+    const checking = this.#checkStored(response, admission.before.logEndOffset)
+    if (checking) return checking.then(this.#resume.bind(this, response, admission, isSourceIdle))
+    return this.#resume(response, admission, isSourceIdle)
+  }
+
+  /** Takes up what was stored before an interruption, and the result of a background audit. */
+  #resume(response: FetchedBatches, admission: Admission, isSourceIdle: boolean): Pending {
+    if (this.#coverage.kind === 'interrupted') {
+      this.#coverage = resumedCoverage(this.#checkpoint.safeAtMs())
+      if (this.#checkpoint.uncheckedReplica !== undefined) this.#keys = 'owed'
+    }
+    if (this.#pace.onResponse(response)) this.#background ??= new BackgroundAudit(this.#options)
+    return this.#background
+      ? this.#tendBackground(response, admission, isSourceIdle)
+      : this.#inspect(response, admission)
+  }
+
+  async #tendBackground(response: FetchedBatches, admission: Admission, isSourceIdle: boolean): Promise<void> {
+    if (await this.#background?.conclude(admission.records)) this.#keys = 'done'
     if (this.#keys === 'owed')
       this.#background?.start(signal => this.#auditInBackground(response, signal), { isSourceIdle })
-    const isOwed = this.#keys === 'owed' && isCaughtUp && !this.#background
-    const isMissing = this.#missesExpected(records, verified)
-    const keep = () => {
-      records = Buffer.from(records)
-      response.release?.()
-      return records
-    }
-    if (logStartOffset === logEndOffset && log.openTransactions().length === 0) {
+    await this.#inspect(response, admission)
+  }
+
+  #inspect(response: FetchedBatches, admission: Admission): Pending {
+    const { before, verified, records } = admission
+    const isOwed = this.#keys === 'owed' && catchesUp(response, admission) && !this.#background
+    const isMissing = this.#expected.length > 0 && this.#missesExpected(records, verified)
+    if (before.logStartOffset === before.logEndOffset && this.#options.copies.log.openTransactions().length === 0) {
       this.reset()
       this.#coverage = { kind: 'verified', sinceMs: response.receivedMs }
       this.#keys = 'done'
-    } else if (isOwed || isMissing || (verified.hasGaps && (await this.#isExposed(response)))) {
+    } else if (isOwed || isMissing || verified.hasGaps)
+      return this.#auditIfExposed(response, admission, { isOwed, isMissing })
+    return this.#pass(response, admission)
+  }
+
+  async #auditIfExposed(
+    response: FetchedBatches,
+    admission: Admission,
+    { isOwed, isMissing }: { readonly isOwed: boolean; readonly isMissing: boolean },
+  ): Promise<void> {
+    const keep = (): Buffer => {
+      admission.records = Buffer.from(admission.records)
+      response.release?.()
+      return admission.records
+    }
+    if (isOwed || isMissing || (await this.#isExposed(response))) {
       const isUrgent = isMissing && this.#pace.takeUrgentAudit()
-      await this.#audit(keep(), response, !this.#background && (isCaughtUp || isUrgent || this.#pace.hasCredit))
-    } else if (verified.hasGaps && this.#coverage.kind === 'checkpoint' && log.openTransactions().length > 0) {
+      const isDue = catchesUp(response, admission) || isUrgent || this.#pace.hasCredit
+      await this.#audit(keep(), response, !this.#background && isDue)
+    } else if (this.#coverage.kind === 'checkpoint' && this.#options.copies.log.openTransactions().length > 0) {
       // Markers are cheap to check. A lost one proves that delete.retention.ms was lower for a while.
       await this.#compare(keep(), response, false)
-      if (this.#pending.aborts.length > 0) await this.#audit(records, response, true)
+      if (this.#pending.aborts.length > 0) await this.#audit(admission.records, response, true)
       this.#coverage = withMarkersChecked(this.#coverage)
     }
-    this.#pace.onMirrored(verified.bytes)
-    if (isCaughtUp) this.#onCaughtUp(response.receivedMs)
-    const storing = this.#store(response, { isCaughtUp, offset: verified.nextOffset })
-    if (storing) await storing
-    const isPending = this.#hasPendingRepairs
+    await this.#pass(response, admission)
+  }
+
+  #pass(response: FetchedBatches, admission: Admission): Pending {
+    this.#pace.onMirrored(admission.records.length)
+    if (catchesUp(response, admission)) this.#onCaughtUp(response.receivedMs)
+    const storing = this.#store(response, admission)
     // Placeholders are no offset gaps, but the audit has counted them as room for its repairs.
-    if (!verified.hasGaps && !isPending) return { records, isRepaired: false }
-    const filled = isPending ? fillGaps(records, logEndOffset, this.#pending) : records
-    const repaired = (await this.#background?.repair(filled)) ?? filled
-    return { records: repaired, isRepaired: repaired !== records }
+    return admission.verified.hasGaps || this.#hasPendingRepairs ? this.#repair(admission, storing) : storing
+  }
+
+  async #repair(admission: Admission, storing: Pending): Promise<void> {
+    await storing
+    const { records, before } = admission
+    const filled = this.#hasPendingRepairs ? fillGaps(records, before.logEndOffset, this.#pending) : records
+    admission.records = (await this.#background?.repair(filled)) ?? filled
+    admission.isRepaired = admission.records !== records
   }
 
   #onCaughtUp(sinceMs: number): void {
-    this.#coverage = { kind: 'verified', sinceMs }
+    this.#caughtUp.sinceMs = sinceMs
+    this.#coverage = this.#caughtUp
     this.#lag = 'valid'
     this.#pace.onCaughtUp()
   }
@@ -165,40 +212,34 @@ export class GapGuard {
     if (leaderEpoch !== last?.leaderEpoch || replica !== last.replica) this.reset()
     const hasLeftFollower = last && !last.isFromLeader && last.replica !== replica
     if (hasLeftFollower || this.#checkpoint.isOfOtherReplica(response)) this.#lag = 'of-other-replica'
-    this.#last = { replica, leaderEpoch, isFromLeader, highWatermark }
+    if (last?.replica !== replica || last.leaderEpoch !== leaderEpoch || last.isFromLeader !== isFromLeader)
+      this.#last = { replica, leaderEpoch, isFromLeader }
+    this.#lastHighWatermark = highWatermark
   }
 
-  async #checkStored(response: FetchedBatches, logEndOffset: number): Promise<void> {
+  #checkStored(response: FetchedBatches, logEndOffset: number): Pending {
     const { replica } = response
-    await this.#checkpoint.validate(response, logEndOffset)
     const unchecked = this.#checkpoint.uncheckedReplica
-    if (unchecked !== undefined && unchecked !== replica)
-      await this.#options.report('lost_tombstone', otherReplicaMessage(unchecked, replica))
-  }
-
-  /** Takes up what was stored before an interruption. */
-  #resume(response: FetchedBatches): void {
-    if (this.#coverage.kind === 'interrupted') {
-      this.#coverage = resumedCoverage(this.#checkpoint.safeAtMs())
-      if (this.#checkpoint.uncheckedReplica !== undefined) this.#keys = 'owed'
-    }
-    if (this.#pace.onResponse(response)) this.#background ??= new BackgroundAudit(this.#options)
+    if (unchecked === undefined || unchecked === replica) return this.#checkpoint.validate(response, logEndOffset)
+    return this.#options.report('lost_tombstone', otherReplicaMessage(unchecked, replica))
   }
 
   /** A gap may be passed only after the stored state stops claiming that it is checked. */
-  #store(
-    response: FetchedBatches,
-    { isCaughtUp, offset }: { isCaughtUp: boolean; offset: number },
-  ): Promise<void> | undefined {
+  #store(response: FetchedBatches, admission: Admission): Pending {
     const { copies, compaction } = this.#options
     const coverage = this.#coverage
     if (this.#keys === 'owed') return this.#checkpoint.saveUnchecked(response.replica)
     if (this.#hasPendingRepairs || this.#checkpoint.uncheckedReplica !== undefined) return this.#checkpoint.revoke()
+    const settings = compaction()
+    if (!settings.isCompacted) return undefined
     const { logStartOffset, logEndOffset } = copies.log.state()
     if (logStartOffset === logEndOffset || this.#expected.length > 0 || !('sinceMs' in coverage)) return undefined
     // Whatever the leader lacked then is new on every replica. A follower may have been behind.
-    const replica = isCaughtUp && response.isFromLeader ? ANY_REPLICA : response.replica
-    this.#checkpoint.offer({ atMs: coverage.sinceMs, offset, replica, leaderEpoch: response.leaderEpoch }, compaction())
+    const replica = catchesUp(response, admission) && response.isFromLeader ? ANY_REPLICA : response.replica
+    this.#checkpoint.offer(
+      { atMs: coverage.sinceMs, offset: admission.verified.nextOffset, replica, leaderEpoch: response.leaderEpoch },
+      settings,
+    )
     return undefined
   }
 
@@ -225,7 +266,6 @@ export class GapGuard {
   }
 
   #missesExpected(records: Buffer, { nextOffset, hasGaps }: VerifiedBatches): boolean {
-    if (this.#expected.length === 0) return false
     const passed = this.#expected.splice(this.#expected.findLastIndex(offset => offset >= nextOffset) + 1)
     const { logEndOffset } = this.#options.copies.log.state()
     const due = new Set(passed.filter(offset => offset >= logEndOffset))
@@ -356,3 +396,6 @@ export class GapGuard {
     return keys
   }
 }
+
+const catchesUp = ({ highWatermark }: FetchedBatches, { verified }: Admission): boolean =>
+  verified.nextOffset >= highWatermark

@@ -1,5 +1,5 @@
 /** Appends to a mirror's log. The mirror partition decides by the error whether it retries or fails. */
-import type { MirrorLog, MirrorLogState } from '../../ports/index.ts'
+import type { AppendResult, MirrorLog, MirrorLogState } from '../../ports/index.ts'
 
 /** Retrying cannot help, and could misplace records. */
 export class FatalAppend extends Error {
@@ -21,17 +21,13 @@ export class DeferredAppend extends Error {
 }
 
 /** Rejects unless the log was still in the `expected` state, and has taken the batches. */
-export async function appendBatches(
-  log: MirrorLog,
-  batches: Buffer,
-  expected: MirrorLogState,
-  nextOffset?: number,
-): Promise<void> {
-  const result = await log.append(batches, {
-    expectedEndOffset: expected.logEndOffset,
-    leaderEpoch: expected.leaderEpoch,
-    nextOffset,
-  })
+export async function appendBatches(log: MirrorLog, batches: Buffer, expected: MirrorLogState): Promise<void> {
+  assertAppended(
+    await log.append(batches, { expectedEndOffset: expected.logEndOffset, leaderEpoch: expected.leaderEpoch }),
+  )
+}
+
+export function assertAppended(result: AppendResult): void {
   if (result.kind === 'fatal') throw new FatalAppend(result.reason, result.isForeignWrite)
   if (result.kind === 'retry') throw new DeferredAppend(result.reason, result.retryWithinMs)
 }

@@ -42,6 +42,9 @@ export class EpochLedger {
   readonly #recordsLed: boolean
   /** Each write replaces the whole record, so it must start from the result of the last one. */
   readonly #writes = new SerialQueue()
+  /** The record in one version of the state. Every append reads it several times. */
+  #known: SourceEpochsRecord | undefined
+  #knownVersion = -1
 
   constructor(key: LedgerKey, options: LedgerOptions) {
     this.#key = key
@@ -58,13 +61,14 @@ export class EpochLedger {
 
   /** Source epoch of the last mirrored batch. */
   lastEpoch(logEndOffset: number): number | undefined {
-    return this.#recorded().findLast(range => range.firstOffset < logEndOffset)?.epoch
+    const last = this.#recorded().at(-1)
+    return (last && last.firstOffset < logEndOffset ? last : this.ranges(logEndOffset).at(-1))?.epoch
   }
 
   /** True if `extend` has nothing to write. */
   covers(added: readonly EpochRange[], log: { readonly logEndOffset: number; readonly leaderEpoch: number }): boolean {
-    const isInLog = (range: EpochRange): boolean => range.firstOffset < log.logEndOffset
-    return added.length === 0 && this.#recorded().every(isInLog) && this.#hasLed(log.leaderEpoch)
+    const isInLog = (this.#recorded().at(-1)?.firstOffset ?? -1) < log.logEndOffset
+    return added.length === 0 && isInLog && this.#hasLed(log.leaderEpoch)
   }
 
   #hasLed(leaderEpoch: number): boolean {
@@ -110,7 +114,7 @@ export class EpochLedger {
   }
 
   get gaps(): GapState | undefined {
-    return this.#desired.sourceEpochs(this.#keyText)?.gaps
+    return this.#record?.gaps
   }
 
   /** Resolves when the state is durable. */
@@ -141,11 +145,18 @@ export class EpochLedger {
     })
   }
 
+  get #record(): SourceEpochsRecord | undefined {
+    const { version } = this.#desired
+    if (version !== this.#knownVersion) this.#known = this.#desired.sourceEpochs(this.#keyText)
+    this.#knownVersion = version
+    return this.#known
+  }
+
   get #ledEpochs(): readonly number[] {
-    return this.#desired.sourceEpochs(this.#keyText)?.ledEpochs ?? []
+    return this.#record?.ledEpochs ?? []
   }
 
   #recorded(): readonly EpochRange[] {
-    return this.#desired.sourceEpochs(this.#keyText)?.ranges ?? []
+    return this.#record?.ranges ?? []
   }
 }

@@ -49,7 +49,7 @@ export class LagClock {
    * because the response may have waited in the network, or in the socket of a frozen process.
    */
   seen({ highWatermark, sentMs, receivedMs }: Pick<FetchedBatches, 'highWatermark' | 'sentMs' | 'receivedMs'>): void {
-    if (receivedMs !== this.#seenAtMs) this.#suspensions?.check()
+    this.#suspensions?.checkSince(receivedMs)
     this.#seenAtMs = receivedMs
     const last = this.#samples.at(-1)
     if (last?.highWatermark === highWatermark) last.atMs = Math.max(last.atMs, sentMs)
@@ -61,8 +61,7 @@ export class LagClock {
   forgetBelow(endOffset: number): void {
     // A mirror that is held back would otherwise scan all samples after every append.
     if ((this.#samples[1]?.highWatermark ?? Infinity) > endOffset && (this.highWatermark ?? 0) > endOffset) return
-    const index = this.#lastReached(endOffset)
-    if (index > 0) this.#samples.splice(0, index)
+    for (let older = this.#lastReached(endOffset); older > 0; older--) this.#samples.shift()
   }
 
   /** The offsets behind the last known high watermark. Null before the first response. */
@@ -79,6 +78,8 @@ export class LagClock {
   }
 
   #lastReached(endOffset: number): number {
-    return this.#samples.findLastIndex(({ highWatermark }) => highWatermark <= endOffset)
+    let index = this.#samples.length - 1
+    while (index >= 0 && (this.#samples[index] as Sample).highWatermark > endOffset) index--
+    return index
   }
 }

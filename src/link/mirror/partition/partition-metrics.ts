@@ -125,11 +125,14 @@ export class PartitionMetrics {
 
   /** Why the partition makes no progress: an audit, a fill, a transient error, a small ISR or a stall. */
   get reason(): string | undefined {
+    return this.#reasonIn(this.logState())
+  }
+
+  #reasonIn(log: MirrorLogState | undefined): string | undefined {
     if (this.isAuditing) {
       const progress = this.auditOffset === undefined ? '' : ` (reading source offset ${this.auditOffset})`
       return `checking whether the source removed markers or tombstones before they were mirrored${progress}`
     }
-    const log = this.logState()
     if (log?.loss !== undefined) return log.loss
     if (log?.fillingTo !== undefined)
       return `filling offsets that have no records, up to ${log.fillingTo} (at offset ${log.logEndOffset})`
@@ -155,16 +158,19 @@ export class PartitionMetrics {
   }
 
   /** Called after a fetch response is appended, so that both end offsets belong to the same response. */
-  onResponse(response: {
-    highWatermark: number
-    lastStableOffset: number
-    /** The mirror has all that its isolation level lets it read, and the source has more. */
-    isHeldBack?: boolean
-    sentMs: number
-    receivedMs: number
-    wallClockMs: number
-    logEndOffset: number
-  }): void {
+  onResponse(
+    response: {
+      highWatermark: number
+      lastStableOffset: number
+      /** The mirror has all that its isolation level lets it read, and the source has more. */
+      isHeldBack?: boolean
+      sentMs: number
+      receivedMs: number
+      wallClockMs: number
+      logEndOffset: number
+    },
+    log: MirrorLogState | undefined = this.logState(),
+  ): void {
     // Old brokers do not return the last stable offset.
     this.#lastStableOffset = response.lastStableOffset < 0 ? undefined : response.lastStableOffset
     const { lastStableOffset: offset, receivedMs: lastMs } = response
@@ -173,12 +179,12 @@ export class PartitionMetrics {
     if (response.isHeldBack) this.#heldBackAtMs = lastMs
     this.#assumeCaughtUpUntil(response.receivedMs)
     this.lag.seen(response)
-    const log = this.logState()
-    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd(log) ?? -1))
+    const brokersEnd = this.#brokersEnd(log)
+    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, heldEnd(log, brokersEnd) ?? -1))
     this.#isCaughtUp = log !== undefined && readableEnd(log) >= response.highWatermark
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
-      this.#replication.replicated(this.#brokers.end() ?? -1)
+      this.#replication.replicated(brokersEnd ?? -1)
       this.#replication.appended(log?.visibleEnd ?? response.logEndOffset, response.receivedMs)
     }
     this.lastSourceFetchOffset = response.logEndOffset
@@ -257,8 +263,7 @@ export class PartitionMetrics {
   }
 
   /** Of this node's own log, both from the same moment. Gap audits rely on the time of a partition that is behind. */
-  lagsAt(atMs: number): Pick<PartitionReport, 'lag' | 'lagMs'> {
-    const log = this.logState()
+  lagsAt(atMs: number, log: MirrorLogState | undefined = this.logState()): Pick<PartitionReport, 'lag' | 'lagMs'> {
     if (!log) return { lag: null, lagMs: null }
     const end = readableEnd(log)
     const [lag, unconfirmedMs] = [this.lag.lag(end), this.lag.unconfirmedMs(end, atMs)]
@@ -268,21 +273,19 @@ export class PartitionMetrics {
     }
   }
 
-  /** The end of what the cluster holds. Undefined while the position of the Kafka brokers is unknown. */
-  #heldEnd(log: MirrorLogState): number | undefined {
-    const brokersEnd = this.#brokers ? this.#brokers.end() : log.logEndOffset
-    return brokersEnd === undefined ? undefined : Math.min(readableEnd(log), brokersEnd, log.visibleEnd ?? brokersEnd)
+  #brokersEnd(log: MirrorLogState | undefined): number | undefined {
+    return this.#brokers ? this.#brokers.end() : log?.logEndOffset
   }
 
   /** The lag that operators see. If the destination reports replication, it is the lag of the Kafka brokers. */
   progressAt(atMs: number): PartitionProgress {
     const log = this.logState()
-    const brokersEnd = this.#brokers ? this.#brokers.end() : log?.logEndOffset
-    const end = log && this.#heldEnd(log)
+    const brokersEnd = this.#brokersEnd(log)
+    const end = log && heldEnd(log, brokersEnd)
     if (brokersEnd !== undefined) this.#replication.replicated(brokersEnd)
     const isReplicated = log && (brokersEnd === log.logEndOffset || brokersEnd === (log.visibleEnd ?? -1))
     const unreplicatedMs = isReplicated ? 0 : this.#replication.waitedMs(atMs)
-    const ownMs = this.lagsAt(atMs).lagMs
+    const ownMs = this.lagsAt(atMs, log).lagMs
     const unconfirmedMs = end === undefined ? null : this.lag.unconfirmedMs(end, atMs)
     const estimateMs = Math.max(unreplicatedMs, Math.min(ownMs ?? 0, Math.round(atMs - this.#caughtUpAtMs)))
     const hasHidden = log?.visibleEnd !== undefined && log.visibleEnd < log.logEndOffset
@@ -302,7 +305,7 @@ export class PartitionMetrics {
       commitBlocker: this.#brokers?.commitBlocker(),
       limitedBy: this.#limitedBy(log),
       mirroredBytes: this.mirroredBytes,
-      reason: this.reason ?? null,
+      reason: this.#reasonIn(log) ?? null,
       reasonKind: this.#reasonKind(log),
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
       ...(atMs < (this.retentionRefusal?.untilMs ?? -Infinity) && { retentionRefusal: this.retentionRefusal?.reason }),
@@ -346,6 +349,10 @@ export class PartitionMetrics {
     }
   }
 }
+
+/** The end of what the cluster holds. Undefined while the position of the Kafka brokers is unknown. */
+const heldEnd = (log: MirrorLogState, brokersEnd: number | undefined): number | undefined =>
+  brokersEnd === undefined ? undefined : Math.min(readableEnd(log), brokersEnd, log.visibleEnd ?? brokersEnd)
 
 /** How often which kind of incident happened on this node since it started; /metrics reads it. */
 export class IncidentCounts {

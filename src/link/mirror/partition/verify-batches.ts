@@ -1,5 +1,6 @@
 /** The second stage of the pipeline: checks that fetched batches may be appended unchanged. Pure. */
-import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
+import type { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
+import { sharedCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { BatchError } from '../../../kafka/protocol/batches/batch-error.ts'
 import { NO_LEADER_EPOCH, readBatchHeader } from '../../../kafka/protocol/batches/batch-header.ts'
 import { nextBatchPosition } from '../../../kafka/protocol/batches/batch-iteration.ts'
@@ -40,38 +41,33 @@ export interface VerifiedBatches {
   readonly refusal: BatchRefusal | undefined
 }
 
+const NO_EPOCHS: readonly EpochRange[] = []
+
 /**
  * Checks the length, magic 2 and the CRC, that offsets ascend from `wantedOffset`, and that source epochs never
  * decrease. Offset gaps are allowed. An incomplete batch at the end is left for the next fetch.
  */
 export function verifyBatches(records: Buffer, context: VerifyContext): VerifiedBatches {
-  const newEpochs: EpochRange[] = []
+  let newEpochs: EpochRange[] | undefined
   let { wantedOffset: nextOffset, lastSourceEpoch: epoch } = context
   let bytes = 0
   let batches = 0
   let hasGaps = false
   let hasTransactions = false
-  const result = (refusal?: BatchRefusal): VerifiedBatches => ({
-    bytes,
-    batches,
-    nextOffset,
-    hasGaps,
-    hasTransactions,
-    newEpochs,
-    refusal,
-  })
+  let refusal: BatchRefusal | undefined
   try {
-    const cursor = new BatchCursor()
+    const cursor = sharedCursor
     while (moveTo(cursor, records, bytes)) {
       verifyBatchAt(cursor)
       const mayStartBelow = batches === 0 && (context.logIsEmpty || context.endsAnywhere === true)
-      const refusal = orderRefusal(cursor, { nextOffset, mayStartBelow, epoch })
-      if (refusal) return result(refusal)
+      refusal = orderRefusal(cursor, { nextOffset, mayStartBelow, epoch })
+      if (refusal) break
       const { leaderEpoch } = cursor
       if (leaderEpoch !== NO_LEADER_EPOCH && leaderEpoch !== epoch) {
         // The old epoch may end anywhere in an offset gap. A log that ended beyond that in the old epoch would look
         // divergent, so the gap counts towards the new one.
         const firstOffset = context.endsAnywhere ? nextOffset : Math.max(cursor.baseOffset, nextOffset)
+        newEpochs ??= []
         newEpochs.push({ epoch: leaderEpoch, firstOffset })
         epoch = leaderEpoch
       }
@@ -82,10 +78,10 @@ export function verifyBatches(records: Buffer, context: VerifyContext): Verified
       batches++
     }
   } catch (error) {
-    if (error instanceof BatchError) return result(damage(error, nextOffset))
-    throw error
+    if (!(error instanceof BatchError)) throw error
+    refusal = damage(error, nextOffset)
   }
-  return result()
+  return { bytes, batches, nextOffset, hasGaps, hasTransactions, newEpochs: newEpochs ?? NO_EPOCHS, refusal }
 }
 
 /** False at the end of the buffer or at an incomplete batch. Throws BatchError for an invalid batch. */

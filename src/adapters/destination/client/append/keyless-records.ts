@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../../../core/async/clock.ts'
+import type { Pending } from '../../../../core/async/maybe-promise.ts'
 import { hasErrorCode } from '../../../../kafka/client/broker-error.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import type { LeaderLog } from './leader-log.ts'
@@ -44,9 +45,9 @@ export class KeylessRecords {
   }
 
   /** Also ends a suspension by an earlier owner of the partition. */
-  async resumeCompaction(): Promise<void> {
+  resumeCompaction(): Pending {
     const { topics, clock } = this.#options
-    if (clock.monotonicMs() >= this.#suspendedUntilMs)
-      await topics.resumeCompaction(this.#log.topicId, this.#log.partition)
+    if (clock.monotonicMs() < this.#suspendedUntilMs) return undefined
+    return topics.resumeCompaction(this.#log.topicId, this.#log.partition)
   }
 }

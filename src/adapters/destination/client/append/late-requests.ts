@@ -56,7 +56,7 @@ export class LateRequests {
 
   /** How long a late request can still arrive. */
   get remainingMs(): number {
-    return Math.max(0, this.#untilMs - this.#clock.monotonicMs())
+    return this.#wait.kind === 'over' ? 0 : Math.max(0, this.#untilMs - this.#clock.monotonicMs())
   }
 
   /** True if one of them is this node's. */

@@ -21,6 +21,7 @@ export class LeaderLog {
   #logStartOffset = 0
   #logEndOffset = 0
   #leaderEpoch = -1
+  #state: MirrorLogState | undefined
 
   constructor(topicId: Uuid, partition: number, options: LeaderLogOptions) {
     this.topicId = topicId
@@ -33,7 +34,31 @@ export class LeaderLog {
   }
 
   state(): MirrorLogState {
-    return stateOf(this.#logStartOffset, this.#logEndOffset, this.#leaderEpoch)
+    return this.#stateOf(this.#logStartOffset, this.#logEndOffset)
+  }
+
+  /** The state of the log up to this offset. */
+  stateAt(logEndOffset: number): MirrorLogState {
+    return this.#stateOf(Math.min(this.#logStartOffset, logEndOffset), logEndOffset)
+  }
+
+  #stateOf(logStartOffset: number, logEndOffset: number): MirrorLogState {
+    const last = this.#state
+    const leaderEpoch = this.#leaderEpoch
+    if (
+      last?.logStartOffset === logStartOffset &&
+      last.logEndOffset === logEndOffset &&
+      last.leaderEpoch === leaderEpoch
+    )
+      return last
+    this.#state = {
+      logStartOffset,
+      logEndOffset,
+      highWatermark: logEndOffset,
+      leaderEpoch,
+      isEmpty: logStartOffset === logEndOffset,
+    }
+    return this.#state
   }
 
   /** Takes offsets from the response to a write. */
@@ -51,7 +76,14 @@ export class LeaderLog {
     if (route.leader < 0 || route.leaderEpoch < this.#leaderEpoch)
       throw new Error(`${route.topic}-${partition} has no leader at the destination`)
     this.#leaderEpoch = route.leaderEpoch
-    return { topic: route.topic, topicId, partition, leader: route.leader, leaderEpoch: route.leaderEpoch }
+    return {
+      topic: route.topic,
+      topicId,
+      partition,
+      name: `${route.topic}-${partition}`,
+      leader: route.leader,
+      leaderEpoch: route.leaderEpoch,
+    }
   }
 
   /** Runs a read at the leader, and once more with fresh metadata if it fails. */
@@ -112,11 +144,6 @@ export class LeaderLog {
       this.#options.client.brokers.listOffset(target.leader, { ...target, timestamp })
     return Promise.all([list(EARLIEST), list(LATEST)])
   }
-}
-
-export function stateOf(logStartOffset: number, logEndOffset: number, leaderEpoch: number): MirrorLogState {
-  const isEmpty = logStartOffset === logEndOffset
-  return { logStartOffset, logEndOffset, highWatermark: logEndOffset, leaderEpoch, isEmpty }
 }
 
 /** The engine's view of such a log. Every write was acknowledged by all in-sync replicas, so nothing needs a flush. */

@@ -20,7 +20,7 @@ import type { LeaderLog } from './leader-log.ts'
 import { readTail } from './log-tail.ts'
 import { MARKER_BYTES_MAX, type MarkedLog } from './marker-check.ts'
 import type { ProducerIds } from './producer-ids.ts'
-import { NotSent } from './request-lane.ts'
+import { type LaneCaller, NotSent } from './request-lane.ts'
 import type { StoredFacts } from './stored-facts.ts'
 import {
   DELETE_REMEDIES,
@@ -34,6 +34,8 @@ import {
   BATCHES_IN_FLIGHT_MAX,
   type Markers,
   type Produced,
+  type ProduceItem,
+  type ProduceLane,
   type Target,
   type Traffic,
   type WriteRequests,
@@ -58,6 +60,25 @@ type Batches = Iterable<BatchWrite> | AsyncIterable<BatchWrite>
 interface ProduceOptions {
   readonly traffic: Traffic
   readonly signal: AbortSignal | undefined
+}
+
+/** The batches of one call of `produce`. It stops at the first error. */
+interface Run {
+  readonly target: Target
+  readonly lane: ProduceLane
+  readonly producerId: bigint
+  readonly signal: AbortSignal | undefined
+  readonly errors: unknown[]
+  nextOffset: number
+  sentEnd: number
+  isLost: boolean
+  isGuarded: boolean
+}
+
+interface SentBatch extends ProduceItem {
+  readonly run: Run
+  readonly batch: BatchWrite
+  readonly ended: () => void
 }
 
 /** What this node knows about the log end. A write needs a `target`, and only `locate` leaves `unknown`. */
@@ -91,7 +112,9 @@ export class LogCursor {
   readonly #options: LogCursorOptions
   readonly #late: LateRequests
   #tenureId: number | undefined
-  #writing: Promise<void> | undefined
+  #isWriting = false
+  /** Set if `drain` waits. */
+  #written: PromiseWithResolvers<void> | undefined
   #position: Position = { kind: 'unknown' }
   /** The log end at the last known position, or -1. */
   #end = -1
@@ -200,7 +223,8 @@ export class LogCursor {
 
   /** Waits for the responses to the writes in flight. False if one of this node's can still be appended. */
   async drain(): Promise<boolean> {
-    await this.#writing
+    if (this.#isWriting) this.#written ??= Promise.withResolvers()
+    await this.#written?.promise
     return !this.#late.hasOwn
   }
 
@@ -259,59 +283,98 @@ export class LogCursor {
 
   /** Appends batches of consecutive offsets, beginning at the position. No request is in flight when it settles. */
   async produce(batches: Batches, options: ProduceOptions): Promise<void> {
-    const errors = await this.#tracked(this.#sendBatches(batches, this.#producerId ?? (await this.register()), options))
-    if (errors.length === 0) return
-    const damage = errors.find(error => error instanceof LogDamaged)
-    throw damage ? await this.#stored(damage) : errors[0]
-  }
-
-  /** Stops at the first error, and resolves to all errors. */
-  async #sendBatches(batches: Batches, producerId: bigint, options: ProduceOptions): Promise<unknown[]> {
-    const { traffic, signal } = options
-    const target = this.#located()
-    const produce = this.#options.requests.producer(target, traffic)
+    const run = this.#beginRun(this.#producerId ?? (await this.register()), options)
     const inFlight: Promise<void>[] = []
-    const errors: unknown[] = []
-    let sentEnd = this.#end
-    let nextOffset = this.#end
-    let isLost = false
-    let isGuarded = this.#isGuarded()
     try {
       for await (const batch of batches) {
         // Without producer state the leader accepts any sequence, so a batch would take the place of a refused one.
         // An old batch goes alone too. The next owner could not tell that it may still arrive, and expire the producer.
-        const mayPipeline = isGuarded && this.#isRecent(batch.maxTimestamp)
+        const mayPipeline = run.isGuarded && this.#isRecent(batch.maxTimestamp)
         while (inFlight.length >= (mayPipeline ? BATCHES_IN_FLIGHT_MAX : 1)) await inFlight.shift()
-        if (errors.length > 0) break
-        signal?.throwIfAborted()
-        if (batch.baseOffset !== nextOffset) throw new RangeError(`offset ${batch.baseOffset} is not ${nextOffset}`)
-        if (inFlight.length === 0) isGuarded = this.#isGuarded()
-        isGuarded &&= this.#isRecent(batch.maxTimestamp)
-        // Another replica of the source can have records in a gap that late markers will fill.
-        const mayCollide = !isGuarded || this.#late.hasUnguarded
-        if (!this.isSettled && (mayCollide || !this.#beginsRecently(batch))) throw new MustWait(this.lateMs)
-        const bytes = stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
-        this.#sequence = incrementSequence(this.#sequence, batch.count)
-        nextOffset += batch.count
-        const permit = () => {
-          if (errors.length > 0) throw new Error('an earlier batch has failed')
-          this.permit()
-          this.#late.sending()
-          sentEnd = batch.baseOffset + batch.count
-        }
-        const failed = (error: unknown) => {
-          isLost ||= mayArriveLate(error)
-          errors.push(refusalOf(error, batch.baseOffset, PRODUCE_REMEDIES))
-        }
-        inFlight.push(produce(bytes, permit).then(result => this.#acknowledge(batch, result, errors), failed))
+        if (run.errors.length > 0) break
+        if (inFlight.length === 0) run.isGuarded = this.#isGuarded()
+        inFlight.push(new Promise(ended => this.#send(run, batch, ended)))
       }
     } catch (error) {
-      errors.push(error)
+      run.errors.push(error)
     }
     await Promise.all(inFlight)
+    await this.#endRun(run)
+  }
+
+  /** As `produce`, without the promises that pace several batches. Resolves to `result`. It needs a position. */
+  produceOne<T>(batch: BatchWrite, options: ProduceOptions, result: T): Promise<T> {
+    if (this.#producerId === undefined) return this.produce([batch], options).then(() => result)
+    const run = this.#beginRun(this.#producerId, options)
+    const { promise, resolve } = Promise.withResolvers<T>()
+    this.#send(run, batch, () => resolve(this.#endRun(run) ?? result))
+    return promise
+  }
+
+  #beginRun(producerId: bigint, { traffic, signal }: ProduceOptions): Run {
+    const target = this.#located()
+    const lane = this.#options.requests.produceLane(target, traffic)
+    this.#isWriting = true
+    return {
+      target,
+      lane,
+      producerId,
+      signal,
+      errors: [],
+      nextOffset: this.#end,
+      sentEnd: this.#end,
+      isLost: false,
+      isGuarded: this.#isGuarded(),
+    }
+  }
+
+  /** Never throws. It calls `ended` when the batch is acknowledged, or the run has its error. */
+  #send(run: Run, batch: BatchWrite, ended: () => void): void {
+    const { target, producerId, errors } = run
+    try {
+      run.signal?.throwIfAborted()
+      if (batch.baseOffset !== run.nextOffset)
+        throw new RangeError(`offset ${batch.baseOffset} is not ${run.nextOffset}`)
+      run.isGuarded &&= this.#isRecent(batch.maxTimestamp)
+      // Another replica of the source can have records in a gap that late markers will fill.
+      const mayCollide = !run.isGuarded || this.#late.hasUnguarded
+      if (!this.isSettled && (mayCollide || !this.#beginsRecently(batch))) throw new MustWait(this.lateMs)
+      stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
+    } catch (error) {
+      errors.push(error)
+      return ended()
+    }
+    this.#sequence = incrementSequence(this.#sequence, batch.count)
+    run.nextOffset += batch.count
+    run.lane.submit({ target, index: target.partition, records: batch.bytes, run, batch, ended }, this.#caller)
+  }
+
+  readonly #caller: LaneCaller<SentBatch, Produced> = {
+    permit: ({ run, batch }) => {
+      if (run.errors.length > 0) throw new Error('an earlier batch has failed')
+      this.permit()
+      this.#late.sending()
+      run.sentEnd = batch.baseOffset + batch.count
+    },
+    resolve: (result, { run, batch, ended }) => {
+      this.#acknowledge(batch, result, run.errors)
+      ended()
+    },
+    reject: (error, { run, batch, ended }) => {
+      run.isLost ||= mayArriveLate(error)
+      run.errors.push(refusalOf(error, batch.baseOffset, PRODUCE_REMEDIES))
+      ended()
+    },
+  }
+
+  /** Undefined if the run has succeeded. */
+  #endRun({ target, errors, isLost, isGuarded, sentEnd }: Run): Promise<never> | undefined {
     if (isLost) this.#late.lost(sentEnd, isGuarded ? 'batches' : 'unguarded')
-    if (errors.length > 0) this.#markUnconfirmed(target)
-    return errors
+    this.#endWrite()
+    if (errors.length === 0) return undefined
+    this.#markUnconfirmed(target)
+    const damage = errors.find(error => error instanceof LogDamaged)
+    return damage ? this.#stored(damage).then(stored => Promise.reject(stored)) : Promise.reject(errors[0])
   }
 
   /** Throws unless this node may fill the gap at the position now. */
@@ -339,7 +402,8 @@ export class LogCursor {
       throw refusalOf(error, this.#end, MARKER_REMEDIES)
     }
     const sent = this.#options.requests.writeMarkers(target, { ...markers, offset: this.#end }, permit)
-    const seen = await this.#tracked(sent.catch(failed))
+    this.#isWriting = true
+    const seen = await sent.catch(failed).finally(() => this.#endWrite())
     await this.confirmMarkers(markers.count, { gapEnd, isReplicated: markers.count === 1, seen })
   }
 
@@ -391,7 +455,7 @@ export class LogCursor {
   async deleteBelow(offset: number, evidence: StartEvidence): Promise<void> {
     try {
       const target = this.#located()
-      const name = `${target.topic}-${target.partition}`
+      const { name } = target
       const from = this.log.state().logStartOffset
       checkStart(name, offset, evidence)
       const logStartOffset = await this.#options.requests.deleteRecords(target, offset, this.permit)
@@ -450,10 +514,10 @@ export class LogCursor {
     this.log.learn({ logEndOffset })
   }
 
-  #tracked<T>(writes: Promise<T>): Promise<T> {
-    // The results would keep the batches in memory.
-    this.#writing = writes.then(ignore, ignore)
-    return writes
+  #endWrite(): void {
+    this.#isWriting = false
+    this.#written?.resolve()
+    this.#written = undefined
   }
 
   #damaged(finding: string): Promise<LogDamaged> {
@@ -500,7 +564,5 @@ export class LogCursor {
     return this.#position.target
   }
 }
-
-const ignore = (): void => {}
 
 const mayArriveLate = (error: unknown): boolean => !(error instanceof NotSent || error instanceof BrokerError)

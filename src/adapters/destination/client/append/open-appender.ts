@@ -82,7 +82,7 @@ export function openAppender(options: AppenderOptions): ClientAppender {
   const polls = repeat(clock, POLL_MS, () => {
     for (const [key, writer] of takeTurn(writers)) {
       if (writer.isObsolete) writers.delete(key)
-      else void writer.poll()
+      else writer.poll()
     }
   })
 

@@ -1,6 +1,7 @@
 /** The MirrorLog of client mode: turns the engine's calls into batches, fillers and markers at the cursor. */
 
 import { sleep } from '../../../../core/async/clock.ts'
+import type { MaybePromise, Pending } from '../../../../core/async/maybe-promise.ts'
 import { SerialQueue } from '../../../../core/async/serial-queue.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import type { Logger } from '../../../../core/logger.ts'
@@ -10,14 +11,16 @@ import { hasErrorCode } from '../../../../kafka/client/broker-error.ts'
 import { BatchError } from '../../../../kafka/protocol/batches/batch-error.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState } from '../../../../link/ports/index.ts'
+import { APPENDED } from '../../../../link/ports/index.ts'
 import { tombstoneFillers } from '../records/fillers.ts'
 import type { Fillers } from '../records/merge-writes.ts'
+import { asOneBatch } from '../records/merge-writes.ts'
 import { type BatchWrite, type GapWrite, type PlannedWrite, planWrites } from '../records/plan-writes.ts'
 import type { BatchMerger } from './batch-merger.ts'
 import { EmptyTransactions, type EmptyTransactionsOptions } from './empty-transactions.ts'
 import { GapMarkers, type GapMarkersOptions } from './gap-markers.ts'
 import { KeylessRecords } from './keyless-records.ts'
-import { ReplicatedLog, stateOf } from './leader-log.ts'
+import { ReplicatedLog } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
 import type { StartFill } from './start-fill.ts'
 import { searchableStart, wouldRoll } from './time-search.ts'
@@ -58,6 +61,12 @@ const SKIPPED_MARKERS_MAX = 100_000
 const GZIP_FALLBACK = "the destination refuses the source's compression type, so batches are recompressed with gzip"
 
 type Signal = AbortSignal | undefined
+type AppendOptions = Parameters<MirrorLog['append']>[1]
+
+function isLive(run: readonly (PlannedWrite | Fillers)[], batchBytesMax: number): run is readonly BatchWrite[] {
+  const bytes = run.reduce((sum, write) => sum + (write.kind === 'batch' ? write.bytes.length : Infinity), 0)
+  return bytes <= Math.min(LIVE_BYTES_MAX, batchBytesMax)
+}
 
 export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   readonly #cursor: LogCursor
@@ -68,6 +77,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   readonly #queue = new SerialQueue()
   readonly #adoption: string | undefined
   #supervisor: LogSupervisor | undefined
+  #isWaiting = false
   #fillingTo: number | undefined
   /** Set once the destination has refused another codec. Every Kafka client reads gzip. */
   #codec: 'gzip' | undefined
@@ -104,9 +114,8 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   override state(): MirrorLogState {
     const { log, isLocated, end } = this.#cursor
-    const known = log.state()
     // A refresh can see a batch before its response has been checked.
-    const state = isLocated ? stateOf(Math.min(known.logStartOffset, end), end, known.leaderEpoch) : known
+    const state = isLocated ? log.stateAt(end) : log.state()
     return this.#fillingTo === undefined ? state : { ...state, fillingTo: this.#fillingTo }
   }
 
@@ -121,12 +130,22 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     supervisor.attach()
   }
 
-  async reclaim(): Promise<void> {
-    if (this.#queue.length === 0 && this.#isPrepared(this.#supervisor)) return this.#supervisor?.setWaiting(false)
+  reclaim(): Pending {
+    if (this.#queue.length > 0 || !this.#isPrepared(this.#supervisor)) return this.#reclaim()
+    this.#setWaiting(false)
+    return undefined
+  }
+
+  async #reclaim(): Promise<void> {
     // The end is read over the network. Nothing is fetched meanwhile, so the lag would stay at 0.
-    const slow = this.#options.clock.after(SLOW_RECLAIM_MS, () => this.#supervisor?.setWaiting(true))
+    const slow = this.#options.clock.after(SLOW_RECLAIM_MS, () => this.#setWaiting(true))
     await this.#supervised(supervisor => this.#prepare(supervisor)).finally(() => slow.cancel())
-    this.#supervisor?.setWaiting(false)
+    this.#setWaiting(false)
+  }
+
+  #setWaiting(isWaiting: boolean): void {
+    if (isWaiting || this.#isWaiting) this.#supervisor?.setWaiting(isWaiting)
+    this.#isWaiting = isWaiting
   }
 
   startAt(offset: number): Promise<MirrorLogState> {
@@ -163,7 +182,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   onFollowing(): Promise<void> | undefined {
     const { facts } = this.#cursor
-    return facts.get('acceptsFillers') && facts.remove('acceptsFillers')
+    return facts.isRoutine ? undefined : facts.get('acceptsFillers') && facts.remove('acceptsFillers')
   }
 
   async #assertFillersAccepted(): Promise<void> {
@@ -212,29 +231,46 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return start
   }
 
-  async append(batches: Buffer, options: Parameters<MirrorLog['append']>[1]): Promise<AppendResult> {
+  append(batches: Buffer, options: AppendOptions): MaybePromise<AppendResult> {
+    return this.#queue.runNow(this.#prepareAndAppend.bind(this, batches, options, this.#supervisor), this.#notAppended)
+  }
+
+  #prepareAndAppend(
+    batches: Buffer,
+    options: AppendOptions,
+    supervisor: LogSupervisor | undefined,
+  ): Promise<AppendResult> {
+    if (this.#isPrepared(supervisor)) return this.#append(batches, options, supervisor)
+    return this.#prepare(supervisor).then(this.#append.bind(this, batches, options, supervisor))
+  }
+
+  #append(batches: Buffer, options: AppendOptions, supervisor: LogSupervisor | undefined): Promise<AppendResult> {
     const { expectedEndOffset: fromOffset, nextOffset } = options
-    const supervisor = this.#supervisor
-    try {
-      await this.#queue.run(async () => {
-        if (!this.#isPrepared(supervisor)) await this.#prepare(supervisor)
-        const { end } = this.#cursor
-        if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
-        const isolatesFirst = end > 0 && this.state().isEmpty && wouldRoll(batches, key => this.#config(key))
-        const batchBytesMax = this.#batchBytesMax()
-        const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax, isolatesFirst })
-        // The writes of one call can be merged.
-        for (const part of isolatesFirst ? [writes.slice(0, 1), writes.slice(1)] : [writes])
-          await this.#write(part, supervisor).catch(error => this.#keyless.rethrow(error))
-      })
-      return { kind: 'appended' }
-    } catch (error) {
-      const reason = messageOf(error)
-      if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
-      if (error instanceof LogDamaged) return { kind: 'fatal', reason, isForeignWrite: true }
-      if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
-      return { kind: 'retry', reason: reason + this.#denial(error), retryWithinMs: this.#retryWithinMs(error) }
-    }
+    const { end } = this.#cursor
+    if (end !== fromOffset) throw new Error(`the log ends at offset ${end}, not at ${fromOffset}`)
+    const isolatesFirst =
+      end > 0 && this.#cursor.log.stateAt(end).isEmpty && wouldRoll(batches, this.#config.bind(this))
+    const batchBytesMax = this.#batchBytesMax()
+    const writes = planWrites(batches, { fromOffset, nextOffset, batchBytesMax, isolatesFirst })
+    const single =
+      !isolatesFirst && isLive(writes, batchBytesMax) && asOneBatch(writes, { batchBytesMax, codec: this.#codec })
+    if (single) return this.#cursor.produceOne(single, { traffic: 'live', signal: supervisor?.signal }, APPENDED)
+    return this.#writeAll(isolatesFirst ? [writes.slice(0, 1), writes.slice(1)] : [writes], supervisor)
+  }
+
+  /** The writes of one part can be merged. */
+  async #writeAll(parts: readonly PlannedWrite[][], supervisor: LogSupervisor | undefined): Promise<AppendResult> {
+    for (const part of parts) await this.#write(part, supervisor)
+    return APPENDED
+  }
+
+  readonly #notAppended = async (cause: unknown): Promise<AppendResult> => {
+    const error: unknown = await this.#keyless.rethrow(cause).catch(thrown => thrown)
+    const reason = messageOf(error)
+    if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
+    if (error instanceof LogDamaged) return { kind: 'fatal', reason, isForeignWrite: true }
+    if (isFatal(error) || error instanceof BatchError) return { kind: 'fatal', reason }
+    return { kind: 'retry', reason: reason + this.#denial(error), retryWithinMs: this.#retryWithinMs(error) }
   }
 
   #denial(error: unknown): string {
@@ -260,18 +296,18 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return membership.hasLease() ? undefined : Math.ceil(membership.leaseMs / 2)
   }
 
-  /** Checks an idle log for foreign writes. Never rejects. */
-  async poll(): Promise<void> {
+  /** Checks an idle log for foreign writes. The next append meets a transient error again, and reports it. */
+  poll(): void {
     const cursor = this.#cursor
     if (this.#supervisor?.signal.aborted !== false) return
     const isIdle = this.#queue.length === 0 && cursor.end === this.#polledEnd
     this.#polledEnd = cursor.end
-    const check = async (supervisor: LogSupervisor | undefined) => {
-      if (cursor.isLocated) await cursor.poll()
-      await this.#prepare(supervisor)
-    }
-    // The next append meets a transient error again, and reports it.
-    await Promise.allSettled([isIdle && this.#supervised(check), this.#keyless.resumeCompaction()])
+    if (isIdle)
+      this.#supervised(async supervisor => {
+        if (cursor.isLocated) await cursor.poll()
+        if (!this.#isPrepared(supervisor)) await this.#prepare(supervisor)
+      }).catch(() => {})
+    this.#keyless.resumeCompaction()?.catch(() => {})
   }
 
   drain(): Promise<boolean> {
@@ -374,7 +410,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   #isPrepared(supervisor: LogSupervisor | undefined): boolean {
     const { isCurrent, uncomparedFrom, facts } = this.#cursor
     if (!isCurrent || uncomparedFrom !== undefined || supervisor?.signal.aborted) return false
-    return facts.get('finished') === undefined && facts.get('startOffset') === undefined
+    return facts.isRoutine || (facts.get('finished') === undefined && facts.get('startOffset') === undefined)
   }
 
   /** Resolves when the cursor is at the end of a log that is an exact copy. */
@@ -439,11 +475,6 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   async #produce(run: readonly (BatchWrite | Fillers)[], signal: Signal): Promise<void> {
     if (run.length === 0) return
     const batchBytesMax = this.#batchBytesMax()
-    const bytes = run.reduce((sum, write) => sum + (write.kind === 'batch' ? write.bytes.length : Infinity), 0)
-    const isLive = bytes <= Math.min(LIVE_BYTES_MAX, batchBytesMax)
-    const [first] = run
-    if (isLive && run.length === 1 && first?.kind === 'batch' && !this.#codec)
-      return await this.#cursor.produce([first], { traffic: 'live', signal })
     let tooLarge: BatchWrite | undefined
     async function* fitting(batches: AsyncIterable<BatchWrite>): AsyncGenerator<BatchWrite> {
       for await (const batch of batches) {
@@ -455,7 +486,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       }
     }
     await this.#options.merger.send(run, { batchBytesMax, codec: this.#codec }, async (batches, count) => {
-      const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : isLive ? 'live' : 'records'
+      const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : isLive(run, batchBytesMax) ? 'live' : 'records'
       await this.#cursor.produce(fitting(batches), { traffic, signal })
       if (!tooLarge) return
       throw new WriteRefused(

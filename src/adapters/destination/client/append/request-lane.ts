@@ -42,11 +42,18 @@ const MUTED_POLL_MS = 250
 const SLOW_MS = 100
 const RECENTLY_MS = 1000
 
+/** The lane calls either `resolve` or `reject`, once. Neither may throw. */
+export interface LaneCaller<Item, Result> {
+  /** Runs immediately before the item is sent, and throws to withhold it. */
+  permit(item: Item): void
+  resolve(result: Result, item: Item): void
+  /** With NotSent, with BrokerError if the broker has responded, and otherwise with the error of the connection. */
+  reject(error: unknown, item: Item): void
+}
+
 interface Call<Item, Result> {
   readonly item: Item
-  readonly permit: () => void
-  readonly resolve: (result: Result) => void
-  readonly reject: (error: unknown) => void
+  readonly caller: LaneCaller<Item, Result>
 }
 
 export class RequestLane<Item, Result> {
@@ -57,7 +64,7 @@ export class RequestLane<Item, Result> {
   #queued: Call<Item, Result>[] = []
   #inFlight = 0
   #waitingSinceMs: number | undefined
-  #slowAtMs = Number.NEGATIVE_INFINITY
+  #slowAtMs: number | undefined
   #mutedUntilMs = Number.NEGATIVE_INFINITY
   #isSending = false
   #isClosed = false
@@ -68,14 +75,13 @@ export class RequestLane<Item, Result> {
     this.#timing = timing
   }
 
-  /**
-   * `permit` runs immediately before the item is sent, and throws to withhold it. Rejects with NotSent, with
-   * BrokerError if the broker has responded, and otherwise with the error of the connection.
-   */
-  call(item: Item, permit: () => void): Promise<Result> {
-    const result = new Promise<Result>((resolve, reject) => this.#queued.push({ item, permit, resolve, reject }))
+  submit<Own extends Item>(item: Own, caller: LaneCaller<Own, Result>): void {
+    this.#queued.push({ item, caller })
     if (!this.#isSending) void this.#sendQueued()
-    return result
+  }
+
+  call(item: Item, permit: () => void): Promise<Result> {
+    return new Promise((resolve, reject) => this.submit(item, { permit, resolve, reject }))
   }
 
   /** Since when the lane has waited for its connection, or for the next response. Undefined if it is idle. */
@@ -85,7 +91,9 @@ export class RequestLane<Item, Result> {
 
   /** True if a request was slow, or the lane could not connect, in the last second. */
   get wasSlow(): boolean {
-    return this.#timing.clock.monotonicMs() - this.#slowAtMs < RECENTLY_MS
+    if (this.#slowAtMs !== undefined && this.#timing.clock.monotonicMs() - this.#slowAtMs >= RECENTLY_MS)
+      this.#slowAtMs = undefined
+    return this.#slowAtMs !== undefined
   }
 
   close(): void {
@@ -116,7 +124,8 @@ export class RequestLane<Item, Result> {
     } catch (error) {
       this.#slowAtMs = this.#timing.clock.monotonicMs()
       this.#connection?.close()
-      for (const { reject } of this.#queued.splice(0)) reject(new NotSent(messageOf(error), { cause: error }))
+      for (const { item, caller } of this.#queued.splice(0))
+        caller.reject(new NotSent(messageOf(error), { cause: error }), item)
     }
     this.#isSending = false
   }
@@ -143,11 +152,11 @@ export class RequestLane<Item, Result> {
       keys.add(key)
       if (!isFirstOfKey || (taken.length > 0 && size + sizeOf(call.item) > sizeMax)) return true
       try {
-        call.permit()
+        call.caller.permit(call.item)
         taken.push(call)
         size += sizeOf(call.item)
       } catch (error) {
-        call.reject(new NotSent(messageOf(error), { cause: error }))
+        call.caller.reject(new NotSent(messageOf(error), { cause: error }), call.item)
       }
       return false
     })
@@ -171,11 +180,11 @@ export class RequestLane<Item, Result> {
     if (isSlow) this.#slowAtMs = endedMs
     this.#api.onEnded?.(items, isSlow)
     this.#mutedUntilMs = Math.max(this.#mutedUntilMs, connection.mutedUntilMs)
-    for (const { item, resolve, reject } of calls) {
+    for (const { item, caller } of calls) {
       try {
-        resolve(resultOf(item))
+        caller.resolve(resultOf(item), item)
       } catch (error) {
-        reject(error)
+        caller.reject(error, item)
       }
     }
     this.#inFlight--

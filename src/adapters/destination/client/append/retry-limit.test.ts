@@ -16,7 +16,9 @@ async function retryLimitAfter({ isClean, hasLease }: { isClean: boolean; hasLea
   if (!hasLease) node.leaseEndMs = 0
   const [log] = node.logs
   ok(log)
-  const result = await fixture.result(log.append(Buffer.alloc(0), { expectedEndOffset: 1, nextOffset: 2 }))
+  const result = await fixture.result(
+    Promise.resolve(log.append(Buffer.alloc(0), { expectedEndOffset: 1, nextOffset: 2 })),
+  )
   ok(result.kind === 'retry')
   return result.retryWithinMs
 }

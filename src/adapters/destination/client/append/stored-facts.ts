@@ -37,6 +37,8 @@ export class StoredFacts {
   readonly #prefix: string
   /** Every append reads some facts, and a key that is built again must also be hashed again. */
   readonly #keys: Partial<Record<keyof Facts, string>> = {}
+  /** The version of the store in which `isRoutine` was last true. */
+  #routineIn = -1
 
   constructor(store: WriterStore, topicId: Uuid, partition: number) {
     this.#store = store
@@ -46,6 +48,15 @@ export class StoredFacts {
   /** True if markers have filled an offset gap. */
   get hasMarkers(): boolean {
     return this.get('markers') !== undefined || this.get('transactions') !== undefined
+  }
+
+  /** True if the log is neither finished nor being filled, and has no consent to fillers. */
+  get isRoutine(): boolean {
+    const version = this.#store.version?.()
+    if (version === this.#routineIn) return true
+    if (this.get('finished') || this.get('startOffset') !== undefined || this.get('acceptsFillers')) return false
+    this.#routineIn = version ?? -1
+    return true
   }
 
   get<Name extends keyof Facts>(name: Name): Facts[Name] | undefined {

@@ -24,8 +24,15 @@ test('live batches share a request, and avoid the connection that has waited lon
   const requests = new WriteRequests(client as unknown as WriterClient, clock)
   for (const round of [[0, 1], [2], [3], [4], [5, 6]]) {
     for (const partition of round) {
-      const target = { topic: 'orders', topicId: ZERO_UUID, partition, leader: 1, leaderEpoch: 0 }
-      void requests.producer(target, 'live')(Buffer.alloc(1), () => {})
+      const target = {
+        topic: 'orders',
+        topicId: ZERO_UUID,
+        partition,
+        name: `orders-${partition}`,
+        leader: 1,
+        leaderEpoch: 0,
+      }
+      void requests.produceLane(target, 'live').call({ target, index: partition, records: Buffer.alloc(1) }, () => {})
     }
     await clock.advance(10)
   }
@@ -47,9 +54,17 @@ test('a partition that stays slow delays only those of its own connection', asyn
   for (let round = 0; round < 4; round++) {
     const pending = new Set([0, 1, 2, 3, 4, 5, 6, 7])
     for (const partition of pending) {
-      const target = { topic: 'orders', topicId: ZERO_UUID, partition, leader: 1, leaderEpoch: 0 }
+      const target = {
+        topic: 'orders',
+        topicId: ZERO_UUID,
+        partition,
+        name: `orders-${partition}`,
+        leader: 1,
+        leaderEpoch: 0,
+      }
       void requests
-        .producer(target, 'live')(Buffer.alloc(1), () => {})
+        .produceLane(target, 'live')
+        .call({ target, index: partition, records: Buffer.alloc(1) }, () => {})
         .then(() => pending.delete(partition))
     }
     await clock.advance(50)

@@ -6,8 +6,13 @@ import type { Uuid } from '../../../../core/uuid.ts'
 import { BrokerError, checked } from '../../../../kafka/client/broker-error.ts'
 import { entriesOf, deleteRecords as sendDeleteRecords } from '../../../../kafka/client/partition-requests.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
-import { ProduceApi, type ProduceResponse } from '../../../../kafka/protocol/messages/00-produce.ts'
+import {
+  ProduceApi,
+  type ProduceRequest,
+  type ProduceResponse,
+} from '../../../../kafka/protocol/messages/00-produce.ts'
 import { WriteTxnMarkersApi } from '../../../../kafka/protocol/messages/27-write-txn-markers.ts'
+import type { Input } from '../../../../kafka/protocol/schema/message.ts'
 import { type MarkedLog, readMarked } from './marker-check.ts'
 import { type LaneApi, type LaneTiming, RequestLane } from './request-lane.ts'
 import type { Route, WriterClient } from './writer-ports.ts'
@@ -16,6 +21,8 @@ import type { Route, WriterClient } from './writer-ports.ts'
 export interface Target extends Route {
   readonly topicId: Uuid
   readonly partition: number
+  /** As in `orders-3`. */
+  readonly name: string
 }
 
 export interface Produced {
@@ -41,6 +48,8 @@ type ProducedPartition = ProduceResponse['responses'][number]['partitionResponse
 
 type Write<Fields> = Fields & { readonly target: Target }
 
+export type ProduceLane = RequestLane<ProduceItem, Produced>
+
 /** The most batches of one partition that are sent before the first has a response. */
 export const BATCHES_IN_FLIGHT_MAX = 5
 /** The most markers of one partition in a request. */
@@ -50,36 +59,56 @@ const DATA_LANES = 4
 const SHARED_LANES = { fillers: DATA_LANES, 'small-batches': DATA_LANES + 1 } as const
 const MARKERS_VERSION = 1
 
-const keyOf = ({ target }: Write<unknown>): string => `${target.topic}-${target.partition}`
+const keyOf = ({ target }: Write<unknown>): string => target.name
 
-const byTopic = <Item extends Write<unknown>>(items: readonly Item[]): [string, Item[]][] => [
-  ...Map.groupBy(items, ({ target }) => target.topic),
-]
+/** A partition's entry in a Produce request. */
+export type ProduceItem = Write<{ readonly index: number; readonly records: Buffer }>
 
-const produce = (timeoutMs: number): LaneApi<Write<{ bytes: Buffer }>, Produced> => ({
+function byTopic(items: readonly ProduceItem[]): Input<typeof ProduceRequest>['topicData'] {
+  const topics = new Map<string, { name: string; topicId: Uuid; partitionData: ProduceItem[] }>()
+  for (const item of items) {
+    const { topic: name, topicId } = item.target
+    const known = topics.get(name)
+    if (known) known.partitionData.push(item)
+    else topics.set(name, { name, topicId, partitionData: [item] })
+  }
+  return [...topics.values()]
+}
+
+/** A longer list of a topic's results gets an index. */
+const SEARCHED_MAX = 16
+
+/** A response has either the names of the topics or their ids. */
+function resultsOf({ responses }: ProduceResponse): (target: Target) => ProducedPartition | undefined {
+  const isByName = Boolean(responses[0]?.name)
+  const topics = new Map<string, readonly ProducedPartition[] | Map<number, ProducedPartition>>()
+  for (const { name, topicId, partitionResponses } of responses) {
+    const earlier = topics.get(name || topicId)
+    const all = earlier ? [...earlier.values(), ...partitionResponses] : partitionResponses
+    topics.set(name || topicId, all.length > SEARCHED_MAX ? new Map(all.map(each => [each.index, each])) : all)
+  }
+  return ({ topic, topicId, partition }) => {
+    const results = topics.get(isByName ? topic : topicId)
+    return results instanceof Map ? results.get(partition) : results?.find(({ index }) => index === partition)
+  }
+}
+
+const produce = (timeoutMs: number): LaneApi<ProduceItem, Produced> => ({
   keyOf,
-  sizeOf: ({ bytes }) => bytes.length,
+  sizeOf: ({ records }) => records.length,
   sizeMax: 4 * 1024 * 1024,
   inFlightMax: BATCHES_IN_FLIGHT_MAX,
   async send(connection, items, sendBy) {
-    const topicData = byTopic(items).map(([name, writes]) => ({
-      name,
-      topicId: (writes[0] as Write<unknown>).target.topicId,
-      partitionData: writes.map(({ target, bytes }) => ({ index: target.partition, records: bytes })),
-    }))
-    const { response } = await connection.send(ProduceApi, { acks: -1, timeoutMs, topicData }, { sendBy })
-    // A response has either the names of the topics or their ids.
-    const entries = new Map<string, Map<number, ProducedPartition>>()
-    for (const { name, topicId, partitionResponses } of response.responses) {
-      const ofTopic = entries.get(name || topicId) ?? new Map<number, ProducedPartition>()
-      for (const entry of partitionResponses) ofTopic.set(entry.index, entry)
-      entries.set(name || topicId, ofTopic)
-    }
-    const isByName = Boolean(response.responses[0]?.name)
-    return item => {
-      const { topic, topicId, partition } = item.target
-      const entry = entries.get(isByName ? topic : topicId)?.get(partition)
-      const { baseOffset, logAppendTimeMs } = checked(`Produce to ${keyOf(item)}`, entry)
+    const { response } = await connection.send(
+      ProduceApi,
+      { acks: -1, timeoutMs, topicData: byTopic(items) },
+      { sendBy },
+    )
+    const resultOf = resultsOf(response)
+    return ({ target }) => {
+      const result = resultOf(target)
+      const { baseOffset, logAppendTimeMs } =
+        result?.errorCode === ErrorCode.NONE ? result : checked(`Produce to ${target.name}`, result)
       return { baseOffset: offsetFromWire(baseOffset), isDuplicate: logAppendTimeMs !== -1n }
     }
   },
@@ -147,12 +176,11 @@ export class WriteRequests {
     this.#deletes = this.#lanes(deleteRecords(timeoutMs))
   }
 
-  /** The batches of a partition that are in flight together must use the same function, which keeps their order. */
-  producer(target: Target, traffic: Traffic): (bytes: Buffer, permit: () => void) => Promise<Produced> {
+  /** The batches of a partition that are in flight together must use the same lane, which keeps their order. */
+  produceLane(target: Target, traffic: Traffic): ProduceLane {
     const index =
       traffic === 'live' ? this.#liveLane(target) : traffic === 'records' ? laneOf(target) : SHARED_LANES[traffic]
-    const lane = this.#produce(target.leader, index)
-    return (bytes, permit) => lane.call({ target, bytes }, permit)
+    return this.#produce(target.leader, index)
   }
 
   /**
@@ -160,8 +188,9 @@ export class WriteRequests {
    * partitions of a slow request therefore part, and the others avoid the lane that stays slow.
    */
   #liveLane(target: Target): number {
-    let [quickest, latestMs] = [laneOf(target), Number.NEGATIVE_INFINITY]
-    if (this.#slow.size > 0 && this.#slow.has(keyOf({ target }))) return quickest
+    let quickest = laneOf(target)
+    let latestMs = Number.NEGATIVE_INFINITY
+    if (this.#slow.size > 0 && this.#slow.has(target.name)) return quickest
     for (let index = 0; index < DATA_LANES; index++) {
       const { waitingSinceMs, wasSlow } = this.#produce(target.leader, index)
       if (wasSlow) continue

@@ -1,5 +1,6 @@
 /** What the appender of client mode needs from the other parts of the adapter, and what it offers to them. */
 
+import type { Pending } from '../../../../core/async/maybe-promise.ts'
 import type { DeletionLog } from '../../../../core/deletion-log.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { BrokerClient } from '../../../../kafka/client/broker-client.ts'
@@ -28,7 +29,7 @@ export interface WriterClient {
 
 export type WriterMembership = Pick<Membership, 'leaseMs' | 'hasLease' | 'tenureOf'>
 
-export type WriterStore = Pick<Store, 'get' | 'put' | 'refresh'>
+export type WriterStore = Pick<Store, 'get' | 'version' | 'put' | 'refresh'>
 
 export interface Route {
   readonly topic: string
@@ -54,7 +55,7 @@ export interface WriterTopics {
   /** Resolves when the topic accepts records without a key. It does so until every partition has resumed compaction. */
   suspendCompaction(topicId: Uuid, partition: number): Promise<void>
   /** Sends no request unless the partition has suspended compaction. */
-  resumeCompaction(topicId: Uuid, partition: number): Promise<void>
+  resumeCompaction(topicId: Uuid, partition: number): Pending
 }
 
 /** How the offsets that have no committed record at the source are used up. */

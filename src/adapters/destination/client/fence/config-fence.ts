@@ -2,6 +2,7 @@
 
 import type { ApiError } from '../../../../broker/metadata/api-error.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
+import type { Pending } from '../../../../core/async/maybe-promise.ts'
 import { SerialQueue } from '../../../../core/async/serial-queue.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { RETENTION_KEYS } from '../../../../core/vocabulary/retention-limits.ts'
@@ -188,8 +189,9 @@ export class ConfigFence {
   }
 
   /** The link coordinator changes the policy at its next check. */
-  resumeCompaction(topicId: Uuid, partition: number): Promise<void> {
-    return this.#suspended.put(`${topicId}/${partition}`, undefined)
+  resumeCompaction(topicId: Uuid, partition: number): Pending {
+    const key = `${topicId}/${partition}`
+    return this.#suspended.get(key) === undefined ? undefined : this.#suspended.put(key, undefined)
   }
 
   /** Sets the intended configs, or the nearest that the cluster accepts. Resolves to warnings. */

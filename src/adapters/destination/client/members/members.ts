@@ -49,6 +49,8 @@ export interface Membership extends ClusterView {
 export interface Store {
   /** Reads from memory. */
   get(key: string): Buffer | undefined
+  /** Changes whenever a value does. Without it, a reader must not cache. */
+  version?(): number
   /** The keys that begin with `prefix`. */
   keys(prefix: string): string[]
   /**

@@ -93,6 +93,7 @@ export class SharedState {
     }
     this.store = {
       get: key => replica.stored.get(key),
+      version: () => replica.storeVersion,
       keys: prefix => [...replica.stored.keys()].filter(key => key.startsWith(prefix)),
       put: (key, value) => this.#put({ record: storeRecord(key, value), decidedAt: replica.position }),
       refresh: () => replica.catchUp(),

@@ -21,6 +21,8 @@ type OnRecords = (records: readonly StateRecord[]) => void
 
 export class StateReplica {
   readonly stored = new Map<string, Buffer>()
+  /** Counts the changes of `stored`. */
+  storeVersion = 0
   /** Notified after `stored` has changed. */
   readonly storeChanges = new Listeners()
   /** Called for every batch, after it has taken effect. */
@@ -147,6 +149,7 @@ export class StateReplica {
       this.#written.add(record, offset)
       if (!isStoreRecord(record)) continue
       const key = storeKeyOf(record)
+      this.storeVersion++
       if (record.value === null) this.stored.delete(key)
       else this.stored.set(key, keptCopy(record.value))
     }

@@ -1,4 +1,6 @@
 /** Joins small batches into large ones, because a Produce request takes only one batch per partition. */
+
+import { andThen, type MaybePromise } from '../../../../core/async/maybe-promise.ts'
 import { type Compression, compressionOf, readBatchHeader } from '../../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch } from '../../../../kafka/protocol/batches/batch-iteration.ts'
 import {
@@ -10,7 +12,7 @@ import {
   recordCountAt,
 } from '../../../../kafka/protocol/batches/batch-layout.ts'
 import type { Codec } from '../../../../kafka/protocol/batches/compression/codecs.ts'
-import { joinInto, type Recompression, sizeOf } from '../../../../kafka/protocol/batches/recompress.ts'
+import { joinInto, type Recompression, recompress, sizeOf } from '../../../../kafka/protocol/batches/recompress.ts'
 import { repackedBytesMax, repackRecords } from '../../../../kafka/protocol/batches/repack-records.ts'
 import { type BatchWrite, planWrites } from './plan-writes.ts'
 
@@ -135,12 +137,25 @@ export async function mergeWrites(
   return [...before, ...(await mergeWrites(writes.slice(half), options, tools))]
 }
 
+/** Merges a few small writes in this thread. Undefined unless that is worthwhile, and gives one batch that fits. */
+export function asOneBatch(writes: readonly BatchWrite[], options: MergeOptions): BatchWrite | undefined {
+  const first = writes[0]
+  if (!first || (writes.length === 1 && !needsOtherCodec(first, options))) return first
+  if (!writes.every(isLiveSized)) return undefined
+  const batches = mergedBatches(writes, options, IN_THIS_THREAD)
+  return Array.isArray(batches) && batches.length === 1 ? writesFrom(first.baseOffset, batches)[0] : undefined
+}
+
+const isLiveSized = (write: BatchWrite): boolean => codecOf(write) === 'none' || write.bytes.length < TINY_BYTES
+
+const IN_THIS_THREAD: MergeTools = { allocate: Buffer.allocUnsafe, recompress }
+
 /** Undefined if the records are invalid, or too large. */
-async function mergedBatches(
+function mergedBatches(
   writes: readonly BatchWrite[],
   options: MergeOptions,
   tools: MergeTools,
-): Promise<Buffer[] | undefined> {
+): MaybePromise<Buffer[] | undefined> {
   const parts = writes.map(({ bytes }) => bytes)
   const batchBytesMax = Math.min(MERGED_BYTES_MAX, options.batchBytesMax)
   const compressed = writes.find(write => codecOf(write) !== 'none')
@@ -156,11 +171,12 @@ async function mergedBatches(
   const bytes = sizeOf(parts)
   const memory = tools.allocate(Math.ceil(bytes * GROWTH))
   joinInto(memory, parts)
-  const result = await tools.recompress({ memory, bytes, codec: options.codec ?? codec, batchBytesMax })
-  const merged = result && Buffer.from(result.buffer, result.byteOffset, result.length)
-  const batches = merged && [...batchesIn(merged)].map(header => bytesOfBatch(merged, header))
-  // A large record may fit only as its producer has compressed it.
-  return batches?.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined
+  return andThen(tools.recompress({ memory, bytes, codec: options.codec ?? codec, batchBytesMax }), result => {
+    const merged = result && Buffer.from(result.buffer, result.byteOffset, result.length)
+    const batches = merged && [...batchesIn(merged)].map(header => bytesOfBatch(merged, header))
+    // A large record may fit only as its producer has compressed it.
+    return batches?.every(({ length }) => length <= options.batchBytesMax) ? batches : undefined
+  })
 }
 
 const reencoded = (batch: Buffer, options: MergeOptions): Buffer[] =>

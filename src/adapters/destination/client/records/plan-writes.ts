@@ -3,14 +3,20 @@
  * Pure.
  */
 import assert from 'node:assert/strict'
-import { BatchCursor } from '../../../../kafka/protocol/batches/batch-cursor.ts'
+import type { BatchCursor } from '../../../../kafka/protocol/batches/batch-cursor.ts'
+import { sharedCursor } from '../../../../kafka/protocol/batches/batch-cursor.ts'
 import {
   type Compression,
   compressionOf,
   readBatchHeader,
   usesLogAppendTime,
 } from '../../../../kafka/protocol/batches/batch-header.ts'
-import { attributesAt, HEADER_BYTES, maxTimestampAt } from '../../../../kafka/protocol/batches/batch-layout.ts'
+import {
+  attributesAt,
+  bytesBetween,
+  HEADER_BYTES,
+  maxTimestampAt,
+} from '../../../../kafka/protocol/batches/batch-layout.ts'
 import {
   buildRawBatch,
   type RawRecord,
@@ -57,7 +63,7 @@ export interface PlanOptions {
 export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[] {
   const { fromOffset, batchBytesMax, reencodesWith, isolatesFirst } = options
   const plan = new Plan(options)
-  const cursor = new BatchCursor()
+  const cursor = sharedCursor
   let mustSplit = isolatesFirst === true
   let endOffset = fromOffset
   for (let position = 0; ; position += cursor.sizeBytes) {
@@ -90,7 +96,7 @@ export function planWrites(batches: Buffer, options: PlanOptions): PlannedWrite[
 
 /** Collects the writes. Single records wait in a run until it is interrupted or fills a batch. */
 class Plan {
-  readonly #writes: PlannedWrite[] = []
+  #writes: PlannedWrite[] = []
   readonly #batchBytesMax: number
   #isolatesNext: boolean
   /** The offset after the last write. */
@@ -108,7 +114,7 @@ class Plan {
   addBatch({ buffer, position, sizeBytes, baseOffset, recordCount, timestampMs }: BatchCursor): void {
     this.#closeRun()
     this.#skipTo(baseOffset)
-    this.#push(buffer.subarray(position, position + sizeBytes), recordCount, timestampMs)
+    this.#push(bytesBetween(buffer, position, position + sizeBytes), recordCount, timestampMs)
   }
 
   addRecord(record: RawRecord, compression: Compression): void {
@@ -148,7 +154,10 @@ class Plan {
   }
 
   #push(bytes: Buffer, count: number, maxTimestamp: number): void {
-    this.#writes.push({ kind: 'batch', baseOffset: this.#end, count, bytes, maxTimestamp })
+    const write: BatchWrite = { kind: 'batch', baseOffset: this.#end, count, bytes, maxTimestamp }
+    // Most plans have one write, and a first `push` would allocate room for 17.
+    if (this.#writes.length === 0) this.#writes = [write]
+    else this.#writes.push(write)
     this.#end += count
   }
 }

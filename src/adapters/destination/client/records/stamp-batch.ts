@@ -6,6 +6,7 @@ import {
   attributesAt,
   stampBaseOffset,
   stampLeaderEpoch,
+  writeInt64,
 } from '../../../../kafka/protocol/batches/batch-layout.ts'
 import { computeCrc } from '../../../../kafka/protocol/batches/verify-batch.ts'
 
@@ -26,7 +27,7 @@ export function stampBatch(bytes: Buffer, { producerId, producerEpoch, sequence 
   stampBaseOffset(bytes, 0, 0)
   stampLeaderEpoch(bytes, 0, NO_LEADER_EPOCH)
   bytes.writeInt16BE(attributesAt(bytes, 0) & ~(attributeBit.transactional | attributeBit.deleteHorizon), at.attributes)
-  bytes.writeBigInt64BE(producerId, at.producerId)
+  writeInt64(bytes, producerId, at.producerId)
   bytes.writeInt16BE(producerEpoch, at.producerEpoch)
   bytes.writeInt32BE(sequence, at.baseSequence)
   bytes.writeUInt32BE(computeCrc(bytes, 0, bytes.length), at.crc)

@@ -1,0 +1,57 @@
+/** When a partition stays in the fetches of a distant source, and that its sink never receives another offset than its own. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { BATCH_BYTES } from '../fakes/fake-fetch.ts'
+import { FakeSink } from '../fakes/fake-sink.ts'
+import { startBench } from '../fakes/fetch-bench.ts'
+
+/** The sink has offset 0, and its call has not ended. */
+async function busySink(t: TestContext) {
+  const bench = await startBench(t)
+  const { kafka, source, until, pass } = bench
+  kafka.latencyMs = 50
+  const { topicId, partitions } = kafka.addTopic('orders', [1])
+  Object.assign(partitions[0] ?? {}, { hasBatches: true })
+  const sink = Object.assign(new FakeSink({ topicId }), { entryBytes: BATCH_BYTES })
+  const fetched = new Set<number>()
+  kafka.onFetch = ({ fetchOffset }) => void fetched.add(fetchOffset)
+  source.fetcher.start('orders', 0, sink)
+  await until(() => sink.batches.length > 0)
+  const call = Promise.withResolvers<void>()
+  sink.hold = call.promise
+  kafka.append('orders', 0, 1)
+  await until(() => sink.offset === 1)
+  await pass(150)
+  return { ...bench, sink, fetched, endCall: call.resolve }
+}
+
+test('the next records are fetched while the sink is busy, and delivered only after it', async t => {
+  const { kafka, sink, fetched, endCall, until, pass } = await busySink(t)
+  const whileBusy = [...fetched]
+  kafka.append('orders', 0, 1)
+  await pass(300)
+  endCall()
+  await until(() => sink.offset === 2)
+  deepEqual([whileBusy, sink.received, sink.mostConcurrent], [[0, 1], [0, 1], 1])
+})
+
+for (const decision of ['continue', { retryAfterMs: 10 }] as const)
+  test(`a sink that has not appended gets the same records again, and not the next ones (${JSON.stringify(decision)})`, async t => {
+    const { kafka, sink, endCall, until, pass } = await busySink(t)
+    sink.offset = 0
+    sink.decide = () => decision
+    endCall()
+    await pass(5)
+    kafka.append('orders', 0, 1)
+    await until(() => sink.offset === 2)
+    deepEqual(sink.received, [0, 0, 1])
+  })
+
+test('a sink that stops gets nothing of the fetch in flight', async t => {
+  const { kafka, sink, endCall, pass } = await busySink(t)
+  sink.decide = () => 'stop'
+  endCall()
+  kafka.append('orders', 0, 1)
+  await pass(1000)
+  equal(sink.offset, 1)
+})
