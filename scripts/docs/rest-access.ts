@@ -10,6 +10,7 @@ import { buildRestApplication } from '../../src/rest/server.ts'
 import { code, type Page, table } from './markdown.ts'
 
 interface Schema {
+  readonly anyOf?: readonly Schema[]
   readonly properties?: Readonly<Record<string, Schema>>
   readonly required?: readonly string[]
   readonly type?: string
@@ -105,8 +106,10 @@ function bodiesOf({ requestBody }: Operation): (NonNullable<InjectOptions['paylo
   return selections.map(name => ({ ...required, [name]: name.endsWith('s') ? [`{${name}}`] : '.*' }))
 }
 
-const sampleOf = (schema: Schema, name: string): unknown =>
-  schema.type === 'array' ? [] : schema.type === 'integer' ? 1 : `{${name}}`
+function sampleOf({ type, anyOf }: Schema, name: string): unknown {
+  if (anyOf?.[0]) return sampleOf(anyOf[0], name)
+  return type === 'array' ? [] : type === 'integer' ? 1 : `{${name}}`
+}
 
 const textOf = ({ operation, resource, name }: Need): string =>
   `${operation.toUpperCase()} on ${resource}${resource === 'cluster' ? '' : ` ${code(name)}`}`

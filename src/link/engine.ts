@@ -13,6 +13,7 @@ import { LinkConfigs } from './config/link-configs.ts'
 import { OtherNodes } from './mirror/other-nodes.ts'
 import { IncidentCounts } from './mirror/partition/partition-metrics.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
+import { Balancer } from './operations/balance/balancer.ts'
 import { Cutovers } from './operations/cutover/cutovers.ts'
 import { resumedGroups } from './operations/cutover/resumed-groups.ts'
 import { failOver } from './operations/failover/failover.ts'
@@ -64,6 +65,7 @@ import { KeyedQueues } from './state/keyed-queues.ts'
 import { LinkChanges } from './state/link-changes.ts'
 import { MirrorChanges, type MirrorId } from './state/mirror-changes.ts'
 import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
+import { isFetched } from './state/records/mirror-phase.ts'
 import { decodeStateRecord, reservedIdsStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
 import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
@@ -86,6 +88,7 @@ export class Engine implements api.LinkEngine {
   readonly statusIsDue = () => this.#publisher?.isDue ?? false
   readonly events: LinkEvents
   readonly lagHistory: LagHistory
+  readonly balancer: Balancer
   readonly #publisher: StatusPublisher | undefined
   readonly fences: MirrorFences
   readonly reservedProducerIds: ReservedProducerIds = {
@@ -168,6 +171,7 @@ export class Engine implements api.LinkEngine {
     this.cutovers = new Cutovers(this.#context, this)
     this.events = new LinkEvents(this.#context)
     this.lagHistory = new LagHistory(this.#context)
+    this.balancer = new Balancer(this.#context)
     this.fences = new MirrorFences(this.#context, () => this.#coordinatorship.isReplayed)
     this.nodeService = new NodeService({ context: this.#context, leadership: stateLog.leadership })
     this.#publisher = statusLog && new StatusPublisher({ ...this.#context, log: statusLog })
@@ -201,6 +205,7 @@ export class Engine implements api.LinkEngine {
     this.#unsubscribe?.()
     this.events.stop()
     this.lagHistory.stop()
+    this.balancer.stop()
     this.nodeService.stop()
     await this.#context.nodes.reports.stop()
     this.cutovers.stop()
@@ -328,6 +333,15 @@ export class Engine implements api.LinkEngine {
     return writeStatus({ desired: this.#desired, replayed: this.replayed }, { topicId, topic })
   }
 
+  nodeTraffic(nodeId: number): number | null {
+    if (!this.ready) return null
+    if (this.#options.nodes) return this.balancer.trafficOf(nodeId)
+    const rates = [...this.#desired.links()]
+      .filter(({ linkId }) => this.#desired.mirrorsOf(linkId).some(isFetched))
+      .map(({ name }) => this.lagHistory.samples(name).at(-1)?.bytesPerSecond ?? null)
+    return rates.reduce((sum, rate) => (sum === null || rate === null ? null : sum + rate), 0)
+  }
+
   incidentCounts(): ReadonlyMap<string, number> {
     return this.#context.incidents.all()
   }
@@ -357,7 +371,7 @@ export class Engine implements api.LinkEngine {
    */
   async #operate<T>(operation: (context: OperationContext) => Promise<T>): Promise<T> {
     if (!this.ready) throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: this.whyNotReady })
-    return await recording(() => operation(this.#context))
+    return await this.balancer.between(() => recording(() => operation(this.#context)))
   }
 
   #onRecords(records: readonly StateRecord[]): void {
@@ -399,6 +413,7 @@ export class Engine implements api.LinkEngine {
     this.#context.nodes.reports.start()
     this.events.start()
     this.lagHistory.start()
+    this.balancer.start()
     this.fences.start()
     this.cutovers.start()
   }
@@ -406,6 +421,7 @@ export class Engine implements api.LinkEngine {
   #ended(): void {
     this.#publisher?.pause()
     this.lagHistory.stop()
+    this.balancer.stop()
     void this.#context.nodes.reports.stop()
     this.cutovers.stop()
     void this.verifications.stop()

@@ -168,6 +168,7 @@ export interface NodeView {
   readonly restUrl: string
   readonly partitionsLed: number
   readonly mirrorPartitionsLed: number
+  readonly mirroredBytesPerSecond?: number | null
   readonly cordoned: boolean
   /** FENCED: the cluster does not let it lead. LEAVING: it has asked the cluster to take its leaderships. */
   readonly health: 'HEALTHY' | 'STARTING' | 'UNHEALTHY' | 'FENCED' | 'LEAVING'

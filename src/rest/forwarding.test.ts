@@ -11,6 +11,7 @@ import { COORDINATOR_WAIT_MS } from './coordinator-wait.ts'
 import { errorResponse, restError } from './errors.ts'
 import { FAKE_CLUSTER_ID, FakeEngine, fakeContext } from './fakes/fake-engine.ts'
 import { FORWARDED_HEADER, type Forwarding } from './ports.ts'
+import type { NodeDataList } from './schemas/clusters.ts'
 import { buildRestApplication } from './server.ts'
 
 const BASE = `/kafka/v3/clusters/${FAKE_CLUSTER_ID}`
@@ -224,4 +225,18 @@ test("of the changes of topic configs, only those of a mirror's own retention go
   ok(!(await isSent('GET', 'orders/configs/retention.ms')))
   ok(!(await isSent('POST', 'orders/configs:alter', setting('segment.ms'))))
   ok(!(await isSent('POST', 'plain/configs:alter', setting('retention.ms'))))
+})
+
+test('the node list takes the traffic from the coordinator, and shows it as unknown without that node', async t => {
+  const ratesAt = async ({ app }: Fixture, headers = {}): Promise<unknown[]> =>
+    (await app.inject({ url: `${BASE}/nodes?include_traffic=true`, headers }))
+      .json<NodeDataList>()
+      .data.map(node => node.mirrored_bytes_per_second)
+  const coordinator = await start(t)
+  Object.assign(coordinator.engine, { ready: true, nodeTraffic: () => 500 })
+  const other = await start(t, async url => new Response((await coordinator.app.inject(url)).body))
+  deepStrictEqual(await ratesAt(other), [500, 500])
+  deepStrictEqual(await ratesAt(other, { [FORWARDED_HEADER]: 'signed' }), [null, null])
+  for (const send of [undefined, notReady, await failing(t, 'refuses')])
+    deepStrictEqual(await ratesAt(await start(t, send)), [null, null])
 })

@@ -30,6 +30,7 @@ function changesOwnRetention(request: FastifyRequest, engine: RestContext['engin
 /** Headers of an answer that the client gets too. */
 const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
 
+const READ_TIMEOUT_MS = 3000
 const COORDINATOR_CHECK_MS = 500
 /** A node whose own heartbeat is late knows no coordinator for a moment. That must not end a change, which is not repeated. */
 const UNKNOWN_CHECKS_MAX = 6
@@ -88,6 +89,25 @@ export function forwardToCoordinator(
 export function vouchingNode(request: FastifyRequest, forwarding: Forwarding): number | undefined {
   const given = request.headers[FORWARDED_HEADER]
   return typeof given === 'string' ? forwarding.nodeOf(given) : undefined
+}
+
+/** The link coordinator's response to the same GET request, or undefined if it gives none in time. */
+export async function readFromCoordinator<Body>(
+  request: FastifyRequest,
+  forwarding: Forwarding,
+): Promise<Body | undefined> {
+  const to = forwarding.coordinator()
+  // Two nodes that take each other for the coordinator would otherwise send the request back and forth.
+  if (!to || vouchingNode(request, forwarding) !== undefined) return undefined
+  const header = forwarding.vouch(forwardedPart(request), { client: clientOf(request), nodeId: to.nodeId })
+  const init = { method: 'GET', headers: { [FORWARDED_HEADER]: header }, signal: AbortSignal.timeout(READ_TIMEOUT_MS) }
+  try {
+    const response = await forwarding.send(`${to.origin}${request.url}`, init)
+    const body = (await response.json()) as Body
+    return response.ok ? body : undefined
+  } catch {
+    return undefined
+  }
 }
 
 const forwardedPart = (request: FastifyRequest): ForwardedRequest => ({

@@ -48,9 +48,13 @@ export interface MoveOptions {
 
 /** Everything rejects with an OperationalError where it is not possible, having changed nothing. */
 export interface PlacementAdmin {
-  /** The node leads these mirrors from now on. Unknown topics are left out. */
+  /** The node leads these mirrors from now on. Null only removes their pins. Unknown topics are left out. */
   move(
-    request: { readonly node: number; readonly topics: readonly string[]; readonly partition: number | undefined },
+    request: {
+      readonly node: number | null
+      readonly topics: readonly string[]
+      readonly partition: number | undefined
+    },
     options: MoveOptions,
   ): Promise<readonly MovedPartitionView[]>
   /** Moves everything of Lockstep's away from the node, which gets nothing new until `resume`. */

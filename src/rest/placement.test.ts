@@ -26,6 +26,8 @@ test('mirrors are moved, nodes drained and resumed, and what is out of place is 
   const payload = { mirror_topic_names: ['orders'], node_id: 1002 }
   const moved = await send('POST', '/links/west/mirrors:move?validate_only=true', { payload })
   deepStrictEqual([moved.status, moved.body.data[0].target_replicas], [200, [1002, 1001, 1]])
+  const moveTo = (node: unknown) => send('POST', '/links/west/mirrors:move', { payload: { ...payload, node_id: node } })
+  deepStrictEqual([(await moveTo('any')).body.data, (await moveTo('none')).status], [[], 400])
   const drained = await send('POST', '/nodes/1001:drain', { payload: {} })
   deepStrictEqual([drained.status, drained.body.node_id, drained.body.data.length], [200, 1001, 1])
   strictEqual((await send('POST', '/nodes/1001:resume', { payload: {} })).status, 204)

@@ -187,6 +187,7 @@ const LINK_FOLDERS = [
     'operations/links',
     'operations/verification',
     'operations/cutover',
+    'operations/balance',
     'operations',
   ],
   ['.'],

@@ -152,6 +152,7 @@ function joinedNode(id: number, state: { version: string | null; health: string;
     rest_url: `http://lockstep-${id}:8090`,
     partitions_led: id === 1001 ? 12 : 0,
     mirror_partitions_led: id === 1001 ? 12 : 0,
+    mirrored_bytes_per_second: id === 1001 ? 2_500_000 : 0,
     cordoned: true,
     link_coordinator: id === 1001,
     ...state,

@@ -138,7 +138,11 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
     completes: ['mirrors'],
     options: [
       OF_MIRRORS,
-      { flags: '--to <node-id>', text: 'the new leader', required: true },
+      {
+        flags: '--to <node-id>',
+        text: 'the new leader, to which the partitions stay pinned; "any" removes the pins',
+        required: true,
+      },
       { flags: '--partition <n>', text: 'only this partition' },
       DRY_RUN,
     ],

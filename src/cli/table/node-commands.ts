@@ -5,18 +5,14 @@ import { DRY_RUN, FORCE } from './options.ts'
 export const NODE_COMMANDS: readonly CommandRow[] = [
   {
     path: 'node list',
-    text: 'list Lockstep nodes: mode, version, partitions led, health',
+    text: 'list Lockstep nodes: mode, version, partitions led, traffic, health',
     load: async () => (await import('../commands/node/list.ts')).listNodes,
   },
   {
     path: 'node drain',
     text: 'move all partitions off a node and place no new mirrors on it (joined mode only)',
     argument: '<node-id>',
-    options: [
-      DRY_RUN,
-      { flags: '--resume', text: 'allow new mirrors on a drained node; partitions are not moved back' },
-      FORCE,
-    ],
+    options: [DRY_RUN, { flags: '--resume', text: 'let a drained node take its share of the partitions again' }, FORCE],
     examples: ['node drain 1001 --dry-run'],
     load: async () => (await import('../commands/node/drain.ts')).drainNode,
   },

@@ -406,6 +406,8 @@ export interface LinkEngine {
   readonly topics: SourceTopicsApi
   readonly events: EventsApi
   readonly lagHistory: LagHistoryApi
+  /** The bytes per second that a node mirrors. Null if unknown, as on every node but the link coordinator. */
+  nodeTraffic(nodeId: number): number | null
   /** The state topic has been replayed and this node is the link coordinator. */
   readonly ready: boolean
   /** The reason while `ready` is false. */

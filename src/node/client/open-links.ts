@@ -1,12 +1,14 @@
 /** Wires the parts of a node in client mode that need no listener and no file. The simulator runs the same wiring. */
 
 import { type ClientDestination, openClientDestination } from '../../adapters/destination/client/client-destination.ts'
+import { clientNodePlacement } from '../../adapters/destination/client/members/client-node-placement.ts'
 import type { Members, Membership } from '../../adapters/destination/client/members/members.ts'
 import { openMembers } from '../../adapters/destination/client/members/open-members.ts'
 import { startOwnRetention } from '../../adapters/destination/client/own-retention.ts'
 import type { Clock } from '../../core/async/clock.ts'
 import type { Random } from '../../core/async/random.ts'
 import type { Logger } from '../../core/logger.ts'
+import type { Uuid } from '../../core/uuid.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
 import type { Engine, EngineOptions } from '../../link/index.ts'
 import type { Destination, DestinationTopic } from '../../link/ports/index.ts'
@@ -83,6 +85,11 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
   const opened = await options.openEngine(ports, membership)
   const { engine } = opened
   startup.onStop('link engine', () => engine.stop())
+  const mirroredPartitions = (topicId: Uuid): number => {
+    const topic = destination.topicById(topicId)
+    return topic && engine.writeStatus(topicId, topic.name).kind === 'mirror' ? topic.partitions : 0
+  }
+  engine.balancer.use(clientNodePlacement(membership, mirroredPartitions))
   const retention = startOwnRetention({
     ...shared,
     destination,

@@ -2,6 +2,8 @@
  * Wires what decides where partitions live in a joined cluster: the evictor, the watch over mirrors, the keepers of own
  * topics and of stand-ins, the mover; called by the start.
  */
+
+import { CheckLoop } from '../../broker/controller/joined/placement/check-loop.ts'
 import { Evictor } from '../../broker/controller/joined/placement/evictor.ts'
 import { FollowUps } from '../../broker/controller/joined/placement/follow-ups.ts'
 import { javaReplicas } from '../../broker/controller/joined/placement/java-replicas.ts'
@@ -16,6 +18,7 @@ import type { Controller } from '../../broker/metadata/controller-port.ts'
 import { minInsyncReplicas } from '../../broker/metadata/topic-settings.ts'
 import type { Clock } from '../../core/async/clock.ts'
 import type { Random } from '../../core/async/random.ts'
+import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
@@ -33,6 +36,8 @@ export interface PlacementParts {
   readonly leadingProblem: (topicId: Uuid, partition: number) => string | undefined
   /** Is it a mirror that is neither on its way to become one nor to stop? */
   readonly isMirroring: (topicId: Uuid) => boolean
+  /** True while the state of the links forbids moves that only spread the work. */
+  readonly keepsLeaders: () => boolean
   readonly isInRetryWindow: (topicId: Uuid) => boolean
   readonly clock: Clock
   readonly random: Random
@@ -77,10 +82,21 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
     startup.onStop(each.name, () => each.close())
     each.start()
   }
-  const standbys = new StandbyKeeper({ ...shared, isMirroring: ({ id }) => isMirroring(id) })
+  const standbys = new StandbyKeeper({
+    ...shared,
+    isMirroring: ({ id }) => isMirroring(id),
+    keepsLeaders: parts.keepsLeaders,
+  })
   startup.onStop('standby placement', () => standbys.close())
   standbys.start()
-  const mover = new MirrorMover({ controller, ownerOf, outdatedState })
+  const mover = new MirrorMover({ controller, ownerOf, outdatedState, logger })
+  const unpinning = new CheckLoop({
+    clock,
+    check: () => mover.unpinFormerMirrors(brokerId).then(() => false),
+    failed: error => logger.warn('could not remove the pins of former mirrors', { reason: messageOf(error) }),
+  })
+  startup.onStop('removal of pins', () => unpinning.close())
+  unpinning.start()
   const minInsync = (topic: string) => minInsyncReplicas(configLayers(controller.image, { brokerId, file, topic }))
   const metrics = placementMetrics({
     evictor,

@@ -5,6 +5,7 @@
 
 import { BrokerSegments } from '../../adapters/destination/joined/broker-segments.ts'
 import { fenceConfigs, isLedBehindFence } from '../../adapters/destination/joined/fence-values.ts'
+import { JoinedNodePlacement } from '../../adapters/destination/joined/joined-node-placement.ts'
 import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
 import { linkWriteGate } from '../../adapters/destination/link-write-gate.ts'
 import { DirectoryAssignments } from '../../broker/controller/joined/directory-assignments.ts'
@@ -283,6 +284,7 @@ async function watchPlacement({ settings, environment, startup }: Start, of: Clu
     outdatedState: of.outdatedState,
     leadingProblem,
     isMirroring: (topicId: Uuid) => engine.fences.isMirroring(topicId),
+    keepsLeaders: () => engine.balancer.linkBlocker() !== undefined,
     isInRetryWindow: (topicId: Uuid) => engine.forwarding.keyInRetryWindow(topicId) !== undefined,
     clock,
     random,
@@ -307,6 +309,12 @@ async function serveRest(
   const ofReplicas = { faults, rejoining, limitProblem }
   const health = joinedHealth({ nodeId, observer, membership, heartbeatIntervalMs, engine, ...ofReplicas })
   const groups = joinedGroupAdmin(() => controller.image, { brokers: of.connections, clock, random })
+  const probeNodes = (options?: { readonly checksCredentials: boolean }) => {
+    const own = { notReady: health.notReadyReasons(), faults: health.faults() }
+    const nodes = joinedNodes({ nodeId, version, image: controller.image, engine, ...own })
+    return withOtherNodesHealth(nodes, nodeId, of.forwarding, options)
+  }
+  engine.balancer.use(new JoinedNodePlacement({ controller, probeNodes }))
   const plain = restPorts({
     trueTopicConfigs: topicId => engine.fences.trueConfigs(topicId),
     brokerConfigs: of.brokerConfigs,
@@ -318,11 +326,7 @@ async function serveRest(
     ...{ brokerId: nodeId, file, controller, writeGate, groups, hasAuthorizer, version, advertisedUrl },
     health,
     unregister: node => unregisterNode(controller, node),
-    nodes: options => {
-      const own = { notReady: health.notReadyReasons(), faults: health.faults() }
-      const nodes = joinedNodes({ nodeId, version, image: controller.image, engine, ...own })
-      return withOtherNodesHealth(nodes, nodeId, of.forwarding, options)
-    },
+    nodes: probeNodes,
   })
   const ofBroker = [coordinators.metrics, quotaMetrics(of.quotas), of.placement.metrics, of.clientMetrics]
   const ofMembership = membershipMetrics({ nodeId, observer, membership })

@@ -46,6 +46,7 @@ export class FakeEngine implements LinkEngine {
   readonly verifications = new FakeVerifications()
   readonly topics = new FakeSourceTopics()
   readonly events = new EventLog('run', new ManualClock())
+  nodeTraffic: LinkEngine['nodeTraffic'] = () => null
   readonly lagHistory: LinkEngine['lagHistory'] = { samples: () => [], catchUp: () => null }
   /** Thrown by the next call that changes something. */
   failure: Error | undefined

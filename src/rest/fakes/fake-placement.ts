@@ -8,7 +8,7 @@ export function fakePlacement(): PlacementAdmin {
     return topics.map(topic => ({ topic, partition: 0, from: [1001, 1002, 1], to, copies: false, error: null }))
   }
   return {
-    move: async ({ node, topics }) => moved(node, topics, [node, 1001, 1]),
+    move: async ({ node, topics }) => (node === null ? [] : moved(node, topics, [node, 1001, 1])),
     drain: async node => moved(node, ['orders'], [1002, 1]),
     resume: async node => {
       moved(node, [], [])

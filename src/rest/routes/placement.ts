@@ -81,7 +81,7 @@ function moveRoute(app: RestApp, context: RestContext): void {
       // Names what is no mirror of this link.
       const topics = names.map(name => context.engine.describeMirror(link, name).mirrorTopicName)
       const moved = await context.placement.move(
-        { node, topics, partition },
+        { node: node === 'any' ? null : node, topics, partition },
         { validateOnly: request.query.validate_only === 'true' },
       )
       return {

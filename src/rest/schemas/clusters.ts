@@ -42,6 +42,8 @@ export const NodeData = item('KafkaNodeData', {
   rest_url: Type.String(),
   partitions_led: Type.Integer(),
   mirror_partitions_led: Type.Integer(),
+  /** Only with include_traffic=true: what the node has mirrored in the last seconds. Null if unknown. */
+  mirrored_bytes_per_second: Type.Optional(nullable(Type.Integer())),
   cordoned: Type.Boolean(),
   /**
    * HEALTHY; STARTING while the node cannot answer for links yet; UNHEALTHY: see the message; FENCED, LEAVING: the

@@ -19,8 +19,8 @@ export type MovedPartition = Static<typeof MovedPartition>
 export const MoveMirrorsBody = Type.Object(
   {
     mirror_topic_names: Type.Array(Type.String(), { minItems: 1 }),
-    /** The Lockstep node that shall lead. */
-    node_id: Type.Integer({ minimum: 0 }),
+    /** The Lockstep node that shall lead. The partitions are pinned to it, and `any` removes their pins. */
+    node_id: Type.Union([Type.Integer({ minimum: 0 }), Type.Literal('any')]),
     /** Only this one; absent = all. */
     partition_id: Type.Optional(Type.Integer({ minimum: 0 })),
   },

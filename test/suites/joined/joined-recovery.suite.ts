@@ -37,7 +37,7 @@ before(async () => {
 })
 after(() => fixture?.close())
 
-const move = (node: LockstepNode, topic: string, to: number): Promise<unknown> =>
+const move = (node: LockstepNode, topic: string, to: number | 'any'): Promise<unknown> =>
   node.rest.call('POST', `/links/${link.name}/mirrors:move`, { mirror_topic_names: [topic], node_id: to })
 
 test('brokers that follow a mirror are in different racks, and the node takes a rack that is there', {
@@ -85,6 +85,8 @@ test('partitions that another tool adds are shown and cannot be written; the mir
     .then(() => 'written', String)
   match(written, /RecordTooLarge/)
   await move(first, 'orders', FIRST)
+  // A later test expects a second node to take its share.
+  await move(first, 'orders', 'any')
   await there.createPartitions('orders', 2)
   await eventually(() => there.produce('orders', { partition: 1, generate: { count: 20 } }))
   await eventually(() => mirrors.areLedBy('orders', FIRST))

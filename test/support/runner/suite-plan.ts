@@ -77,6 +77,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'mirroring/incidents',
   'mirroring/kill-loop',
   'mirroring/mirror-kafka-4',
+  'mirroring/node-balance',
   'security/authorization',
   'security/parser-fuzz',
   'security/security-links',
@@ -145,6 +146,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'mirroring/mirror-kafka-4': {
     without: /killed while it copies|kills and DeleteRecords|become a hole|a source that dies/,
   },
+  'mirroring/node-balance': { without: /^afterwards/ },
   'simulation/client-simulation': { without: /same history every time/ },
   'simulation/recovery-with-sets': { without: /for an hour|sweep: |time since the source was lost/ },
   'simulation/simulation': { without: /same history every time|virtual month/ },

@@ -37,7 +37,7 @@ import { ChangesInFlight, type SendChange } from './changes-in-flight.ts'
 import { clientGroups } from './client-groups.ts'
 import { ClientTakeover } from './client-takeover.ts'
 import { ClientFence } from './fence/client-fence.ts'
-import type { Members } from './members/members.ts'
+import type { Members, Membership } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
 import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
@@ -52,7 +52,8 @@ export interface ClientDestinationOptions {
   /** Pinned to the destination's cluster id. */
   readonly client: KafkaClient
   /** Their state topic exists, and the store is loaded. */
-  readonly members: Pick<Members, 'membership' | 'store'> & {
+  readonly members: Pick<Members, 'store'> & {
+    readonly membership: Membership
     readonly stateLog: { readonly leadership: Pick<Members['stateLog']['leadership'], 'term'> }
   }
   /** An existing topic, from which the brokers' topic defaults are read. Default: the state topic. */

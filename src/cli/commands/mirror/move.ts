@@ -18,11 +18,12 @@ export const moveMirrors: CommandAction<Options> = async (context, names, { link
   const only = wholeNumber('--partition', partition)
   const body = {
     mirror_topic_names: names,
-    node_id: wholeNumber('--to', to),
+    node_id: to === 'any' ? to : wholeNumber('--to', to),
     ...(only === undefined ? {} : { partition_id: only }),
   }
   const path = `${mirrorsPath(link)}:move${dryRun === true ? '?validate_only=true' : ''}`
   const { data } = await context.rest.post<MoveMirrorsResponse>(path, { body })
   if (dryRun === true) announceDryRun(context)
-  printMoved(context, data, `Node ${to} already leads all selected partitions.`)
+  const unpinned = `The selected partitions ${dryRun === true ? 'would no longer be' : 'are no longer'} pinned to a node.`
+  printMoved(context, data, to === 'any' ? unpinned : `Node ${to} already leads all selected partitions.`)
 }

@@ -2,8 +2,16 @@
 import type { NodeData, NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printRows } from '../../output.ts'
+import { type Column, printRows, showsScreenColumns } from '../../output.ts'
 import { wrapText } from '../../text-width.ts'
+import { byteText } from '../../words.ts'
+
+const TRAFFIC: Column<NodeData> = {
+  heading: 'Traffic',
+  key: 'mirrored_bytes_per_second',
+  value: row => row.mirrored_bytes_per_second ?? null,
+  text: ({ mirrored_bytes_per_second: rate }) => (typeof rate === 'number' ? `${byteText(rate)}/s` : 'unknown'),
+}
 
 const COLUMNS: readonly Column<NodeData>[] = [
   { heading: 'Node ID', key: 'node_id', value: row => row.node_id },
@@ -12,6 +20,7 @@ const COLUMNS: readonly Column<NodeData>[] = [
   { heading: 'Health', key: 'health', value: row => row.health },
   { heading: 'Partitions Led', key: 'partitions_led', fit: 2, value: row => row.partitions_led },
   { heading: 'Mirror Partitions Led', key: 'mirror_partitions_led', value: row => row.mirror_partitions_led },
+  TRAFFIC,
   {
     heading: 'Link Coordinator',
     key: 'link_coordinator',
@@ -26,11 +35,13 @@ const COLUMNS: readonly Column<NodeData>[] = [
 const yes = (value: boolean) => (value ? 'yes' : 'no')
 
 export const listNodes: CommandAction = async context => {
-  const nodes = await readNodes(context)
   const { terminal, format, rest } = context
+  const { data: nodes } = await rest.get<NodeDataList>('/nodes', { query: { include_traffic: true } })
+  // Scripts find the columns of piped output by position, and the last one is free text.
+  const isPiped = format === 'human' && !showsScreenColumns(context)
   // Scripts expect piped output to begin with the headings.
   if (format === 'human') terminal[terminal.outIsScreen ? 'out' : 'err'](`Cluster ID: ${await rest.clusterId()}\n`)
-  printRows(context, nodes, { columns: COLUMNS, empty: 'No nodes.' })
+  printRows(context, nodes, { columns: COLUMNS.filter(column => !isPiped || column !== TRAFFIC), empty: 'No nodes.' })
   const guarantee = nodes[0]?.guarantee
   if (format === 'human' && guarantee !== undefined) terminal.err(`${wrapText(guarantee, terminal.columns())}\n`)
 }

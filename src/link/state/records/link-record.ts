@@ -86,5 +86,5 @@ export function differsOnlyInProgress({ schemas, ...now }: LinkRecord, { schemas
   return (isStep || schemas !== undefined) && encodeLinkRecord(compared).equals(encodeLinkRecord(before))
 }
 
-const isSwitching = (cutover: CutoverRecord | undefined): boolean =>
+export const isSwitching = (cutover: CutoverRecord | undefined): boolean =>
   cutover?.state === 'BLOCKING' || cutover?.state === 'DRAINING' || cutover?.state === 'PROMOTING'

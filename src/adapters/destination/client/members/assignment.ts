@@ -1,7 +1,7 @@
 /**
  * The protocol of the nodes' group. Its leader distributes only the list of nodes and the link coordinator. Owners
  * follow from rendezvous hashing, so a new topic needs no rebalance, and a node that joins or leaves moves only its own
- * partitions.
+ * partitions. The roster lists the exceptions that the balancer has made.
  */
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
@@ -17,6 +17,8 @@ export interface GroupNode {
   readonly incarnation: string
   /** Absent for a node of 0.3.0, and in the assignment of such a group leader. */
   readonly signsState?: true | undefined
+  /** Absent for a node before 0.6.0, and in the assignment of such a group leader. */
+  readonly readsExceptions?: true | undefined
 }
 
 /** What a node sends in JoinGroup. */
@@ -44,18 +46,34 @@ export function assign(subscriptions: readonly Subscription[], generation: numbe
   const coordinator = members.find(({ term }) => term !== undefined) ?? members[0]
   const keptTerm = coordinator?.generation === generation - 1 ? coordinator.term : undefined
   const nodes = members
-    .map(({ nodeId, restUrl, incarnation, signsState }) => ({
+    .map(({ nodeId, restUrl, incarnation, signsState, readsExceptions }) => ({
       nodeId,
       restUrl,
       incarnation,
       ...(signsState && { signsState }),
+      ...(readsExceptions && { readsExceptions }),
     }))
     .sort((a, b) => a.nodeId - b.nodeId)
   return { generation, id, nodes, coordinatorId: coordinator?.nodeId ?? -1, term: keptTerm ?? generation }
 }
 
-export function ownerAmong(nodes: readonly GroupNode[], topicId: Uuid, partition: number): number | undefined {
-  const subject = hashOf(`${topicId}-${partition}`)
+/** The owners that replace those of the hash function, by `partitionKey`. */
+export type Exceptions = Readonly<Record<string, number>>
+
+export const partitionKey = (topicId: Uuid, partition: number): string => `${topicId}-${partition}`
+export const topicIdIn = (key: string): Uuid => key.slice(0, key.lastIndexOf('-')) as Uuid
+
+/** An exception applies only while its node is a member, so a node that restarts gets the same partitions back. */
+export function ownerAmong(
+  nodes: readonly GroupNode[],
+  topicId: Uuid,
+  partition: number,
+  exceptions?: Exceptions,
+): number | undefined {
+  const key = partitionKey(topicId, partition)
+  const chosen = exceptions?.[key]
+  if (chosen !== undefined && nodes.some(({ nodeId }) => nodeId === chosen)) return chosen
+  const subject = hashOf(key)
   let owner: number | undefined
   let highest = -1
   for (const { nodeId } of nodes) {

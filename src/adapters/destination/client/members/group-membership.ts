@@ -3,9 +3,9 @@
 import { within } from '../../../../core/async/time-limit.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import { randomUuid, type Uuid } from '../../../../core/uuid.ts'
-import { type GroupNode, ownerAmong } from './assignment.ts'
+import { type Exceptions, type GroupNode, ownerAmong } from './assignment.ts'
 import { Listeners } from './listeners.ts'
-import type { Drain, Membership, Store, Tenure } from './members.ts'
+import type { Drain, Membership, Owners, Store, Tenure } from './members.ts'
 import { awaitPredecessor, type PredecessorOptions } from './predecessor.ts'
 import { Refused } from './refusals.ts'
 import { type Roster, RosterWriter, type RosterWriterOptions, recordDeparture, rosterIn } from './roster.ts'
@@ -18,7 +18,7 @@ export interface GroupMembershipOptions extends RosterWriterOptions, Predecessor
 const DRAIN_TIMEOUT = 0.6
 const START_TIMEOUT_MS = 60_000
 
-export class GroupMembership implements Membership {
+export class GroupMembership implements Membership, Owners {
   readonly nodeId: number
   readonly leaseMs: number
   readonly #options: GroupMembershipOptions
@@ -73,11 +73,11 @@ export class GroupMembership implements Membership {
   }
 
   ownerOf(topicId: Uuid, partition: number): number | undefined {
-    return ownerAmong(this.#nodes, topicId, partition)
+    return ownerAmong(this.#nodes, topicId, partition, this.#roster?.exceptions)
   }
 
   owns(topicId: Uuid, partition: number): boolean {
-    return ownerAmong(this.#roster?.nodes ?? [], topicId, partition) === this.nodeId
+    return ownerAmong(this.#roster?.nodes ?? [], topicId, partition, this.#roster?.exceptions) === this.nodeId
   }
 
   tenureOf(topicId: Uuid, partition: number): Tenure | undefined {
@@ -144,6 +144,23 @@ export class GroupMembership implements Membership {
     await within(leased.promise, clock, START_TIMEOUT_MS, () => this.leaseFault() ?? '').finally(unsubscribe)
   }
 
+  get roster(): Roster | undefined {
+    return this.#roster
+  }
+
+  async reassign(exceptions: Exceptions): Promise<void> {
+    const { group, clock } = this.#options
+    const { assignment, mandate } = group
+    if (!mandate || !this.hasLease()) return
+    const ended = Promise.withResolvers<void>()
+    const unsubscribe = this.onChanged(() => {
+      if (this.#isClosing || (this.hasLease() && group.assignment !== assignment)) ended.resolve()
+    })
+    this.#rosterWriter.plan(exceptions)
+    group.rebalance()
+    await within(ended.promise, clock, START_TIMEOUT_MS, () => this.leaseFault() ?? '').finally(unsubscribe)
+  }
+
   /** Ends the lease for good. The caller then leaves the group. */
   async depart(): Promise<void> {
     const { store, clock, logger } = this.#options
@@ -168,7 +185,13 @@ export class GroupMembership implements Membership {
   }
 
   get #node(): GroupNode {
-    return { nodeId: this.nodeId, restUrl: this.#restUrl, incarnation: this.#incarnation, signsState: true }
+    return {
+      nodeId: this.nodeId,
+      restUrl: this.#restUrl,
+      incarnation: this.#incarnation,
+      signsState: true,
+      readsExceptions: true,
+    }
   }
 
   /** A node that fails to drain continues as a new incarnation, so that the next roster counts the old one as lost. */

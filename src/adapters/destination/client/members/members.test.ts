@@ -10,8 +10,11 @@ import { DeleteTopicsApi } from '../../../../kafka/protocol/messages/20-delete-t
 import { EndTxnApi } from '../../../../kafka/protocol/messages/26-end-txn.ts'
 import { TxnOffsetCommitApi } from '../../../../kafka/protocol/messages/28-txn-offset-commit.ts'
 import { NotLinkCoordinator, type StateProposal, type StateRecord } from '../../../../link/ports/index.ts'
+import type { GroupNode } from './assignment.ts'
+import { clientNodePlacement } from './client-node-placement.ts'
 import { type BenchNode, MembersBench } from './fakes/members-bench.ts'
 import { clientStateTopicName } from './names.ts'
+import { NodeGroup } from './node-group.ts'
 import { lostNodes, recordDeparture } from './roster.ts'
 
 const topicId: Uuid = uuidFromBytes(Buffer.alloc(16, 7))
@@ -418,4 +421,49 @@ test('a lost node stays listed until it is replaced or unregistered, and a stopp
   deepEqual([lost?.nodeId, others], [4, []])
   if (lost) await bench.settled(recordDeparture(store, lost))
   deepEqual(lostNodes(store), [])
+})
+
+/** Moves every partition of the first node to the second one, and checks that no two nodes may ever write to one. */
+async function afterMove(t: TestContext) {
+  const { bench, first, second } = await twoNodes(t)
+  const placement = clientNodePlacement(first.membership, () => partitions.length)
+  const [moved, kept] = [ownedBy(first), ownedBy(second)]
+  const before = { tenures: tenuresOf(second, kept), term: first.stateLog.leadership.term }
+  const moving = placement.advance(moved.map(partition => ({ topicId, partition, role: 'leader', to: 2 })))
+  await bench.until(() => {
+    ok(writableBy(first).every(partition => !writableBy(second).includes(partition)))
+    return writableBy(second).length === partitions.length
+  })
+  await bench.settled(moving)
+  deepEqual({ tenures: tenuresOf(second, kept), term: first.stateLog.leadership.term }, before)
+  return { bench, first, second, placement, moved }
+}
+
+test('moved partitions get clean tenures, and keep their owner across a restart of all nodes', async t => {
+  const { bench, first, second, placement, moved } = await afterMove(t)
+  ok(tenuresOf(second, moved).every(tenure => tenure?.isClean))
+  deepEqual([ownedBy(first), await placement.blocker()], [[], undefined])
+  await bench.settled(second.close())
+  await bench.until(() => writableBy(first).length === partitions.length)
+  await bench.settled(first.close())
+  await bench.join(1)
+  deepEqual(writableBy(await bench.join(2)), partitions)
+})
+
+test('beside a node of 0.5.0, all owners follow from the hash function', async t => {
+  const { bench, first, placement } = await afterMove(t)
+  const { start } = NodeGroup.prototype
+  t.mock.method(NodeGroup.prototype, 'start', function (this: NodeGroup, prepare: () => Promise<GroupNode>) {
+    start.call(this, async () => ({ ...(await prepare()), readsExceptions: undefined }))
+  })
+  await bench.join(3)
+  await bench.until(() => first.membership.hasLease())
+  equal(
+    placement
+      .placesOf(topicId)
+      .map(({ leader }) => leader)
+      .join(''),
+    '221311322121',
+  )
+  match((await placement.blocker()) ?? '', /before 0.6.0/)
 })

@@ -2,6 +2,7 @@
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { StateLeadership, StateLog } from '../../../../link/ports/index.ts'
 import type { ClusterView } from '../../cluster-view.ts'
+import type { Assignment, Exceptions } from './assignment.ts'
 
 /** A period in which no other node has had a lease for a partition. */
 export interface Tenure {
@@ -45,6 +46,18 @@ export interface Membership extends ClusterView {
   refusal(claimed: { readonly nodeId: number; readonly term: number }): string | undefined
 }
 
+/** What the link coordinator needs to move partitions between the nodes. */
+export interface Owners {
+  readonly roster:
+    | (Pick<Assignment, 'nodes'> & { readonly isClean: boolean; readonly exceptions?: Exceptions })
+    | undefined
+  /**
+   * Replaces the exceptions in a rebalance, and resolves when this node has its lease again. Another change of the group
+   * can overtake that, and the exceptions then stay as they are.
+   */
+  reassign(exceptions: Exceptions): Promise<void>
+}
+
 /** The adapter's own small records in the state topic. The link engine does not see them. */
 export interface Store {
   /** Reads from memory. */
@@ -75,7 +88,7 @@ export interface Relay {
 }
 
 export interface Members {
-  readonly membership: Membership
+  readonly membership: Membership & Owners
   readonly stateLog: StateLog & { readonly leadership: StateLeadership }
   readonly statusLog: StateLog
   /** Loaded when `openMembers` resolves. It can be written after `start`. */

@@ -65,6 +65,8 @@ export class NodeGroup {
   #assignment: Assignment | undefined
   /** The member id that `#assignment` was given to. */
   #assignedMemberId = ''
+  /** The assignment that this node wants to replace. */
+  #outdated: Assignment | undefined
   #isStable = false
   #lease: Deadline | undefined
   #leaseTimer: Timer | undefined
@@ -120,6 +122,14 @@ export class NodeGroup {
     this.#running ??= this.#run(prepare)
   }
 
+  /**
+   * Starts a rebalance in place of the next heartbeat. Kafka starts one for any member whose subscription has changed,
+   * and a subscription names the last generation.
+   */
+  rebalance(): void {
+    this.#outdated = this.#assignment
+  }
+
   /** Leaves the group, so that the other nodes need not wait for the session timeout. */
   async stop(): Promise<void> {
     this.#stopping.abort()
@@ -171,6 +181,7 @@ export class NodeGroup {
   }
 
   async #heartbeat(): Promise<void> {
+    if (this.#outdated === this.#assignment) throw new BrokerError('Heartbeat', ErrorCode.REBALANCE_IN_PROGRESS)
     const { clock, sessionTimeoutMs } = this.#options
     const lease = new Deadline(clock, this.leaseMs)
     const { errorCode } = await this.#connection.send(

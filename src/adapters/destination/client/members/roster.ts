@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { Backoff } from '../../../../core/async/backoff.ts'
 import { sleep } from '../../../../core/async/clock.ts'
 import { messageOf } from '../../../../core/errors.ts'
-import type { Assignment, GroupNode } from './assignment.ts'
+import type { Assignment, Exceptions, GroupNode } from './assignment.ts'
 import type { Environment } from './environment.ts'
 import type { Store } from './members.ts'
 import type { NodeGroup } from './node-group.ts'
@@ -24,6 +24,8 @@ export interface Roster {
   readonly isClean: boolean
   /** The nodes that have left without a clean shutdown, and that no new node has replaced. */
   readonly lost?: readonly GroupNode[]
+  /** They change only with the assignment, so all nodes that have a lease agree on the owners. */
+  readonly exceptions?: Exceptions
 }
 
 const departureKey = (nodeId: number): string => `node/${nodeId}/departed`
@@ -31,9 +33,13 @@ const departureKey = (nodeId: number): string => `node/${nodeId}/departed`
 /** After this long, the requests of a lost node count as ended. It is far above a lease plus a request timeout. */
 const SETTLED_MS = 5 * 60_000
 
+/** A roster can be large, and is read for every proposal and every change of the store. */
+const parsed = new WeakMap<Buffer, Roster>()
+
 export function rosterIn(replica: StateReplica): Roster | undefined {
   const value = replica.stored.get(ROSTER_KEY)
-  return value && (JSON.parse(value.toString()) as Roster)
+  if (value && !parsed.has(value)) parsed.set(value, JSON.parse(value.toString()) as Roster)
+  return value && parsed.get(value)
 }
 
 const hasDeparted = (store: Pick<Store, 'get'>, { nodeId, incarnation }: GroupNode): boolean =>
@@ -59,6 +65,7 @@ export class RosterWriter {
   #current: { readonly assignment: Assignment; readonly ended: AbortController } | undefined
   #error: Error | undefined
   readonly #onError: () => void
+  #planned: Exceptions | undefined
 
   /** `onError` is called after each failed attempt. */
   constructor(options: RosterWriterOptions, onError: () => void) {
@@ -72,6 +79,11 @@ export class RosterWriter {
     return this.#error
   }
 
+  /** The roster of the next assignment gets these exceptions, unless this node loses its role first. */
+  plan(exceptions: Exceptions): void {
+    this.#planned = exceptions
+  }
+
   #groupChanged(): void {
     const { group } = this.#options
     const assignment = group.mandate && group.assignment
@@ -79,13 +91,14 @@ export class RosterWriter {
     this.#current?.ended.abort()
     this.#error = undefined
     this.#current = assignment && { assignment, ended: new AbortController() }
-    if (this.#current) void this.#maintain(this.#current.assignment, this.#current.ended.signal)
+    if (this.#current) void this.#maintain(this.#current.assignment, this.#current.ended.signal, this.#planned)
+    this.#planned = undefined
   }
 
-  async #maintain(assignment: Assignment, signal: AbortSignal): Promise<void> {
+  async #maintain(assignment: Assignment, signal: AbortSignal, planned?: Exceptions): Promise<void> {
     const { replica, clock } = this.#options
     await this.#update(signal, previous =>
-      previous?.assignmentId === assignment.id ? undefined : nextRoster(previous, assignment, replica),
+      previous?.assignmentId === assignment.id ? undefined : nextRoster(previous, assignment, replica, planned),
     )
     if (rosterIn(replica)?.isClean !== false) return
     await sleep(clock, SETTLED_MS, signal)
@@ -114,7 +127,12 @@ export class RosterWriter {
   }
 }
 
-function nextRoster(previous: Roster | undefined, { id, nodes }: Assignment, replica: StateReplica): Roster {
+function nextRoster(
+  previous: Roster | undefined,
+  { id, nodes }: Assignment,
+  replica: StateReplica,
+  planned?: Exceptions,
+): Roster {
   const hasDrained = (known: GroupNode): boolean =>
     nodes.some(node => node.incarnation === known.incarnation) || hasDeparted(replica.stored, known)
   const isIn = (some: readonly GroupNode[], { nodeId }: GroupNode): boolean => some.some(node => node.nodeId === nodeId)
@@ -123,5 +141,14 @@ function nextRoster(previous: Roster | undefined, { id, nodes }: Assignment, rep
   const added = nodes.filter(node => !isIn(known, node) && !replica.stored.get(departureKey(node.nodeId)))
   const lost = known.filter(node => !isIn(nodes, node) && !hasDrained(node)).slice(added.length)
   const isClean = !previous || (previous.isClean && previous.nodes.every(hasDrained))
-  return { assignmentId: id, sequence: (previous?.sequence ?? 0) + 1, nodes, isClean, ...(lost.length > 0 && { lost }) }
+  // An older node would write to the partitions that the hash function gives it, beside their owners.
+  const exceptions = nodes.every(node => node.readsExceptions) && (planned ?? previous?.exceptions)
+  return {
+    assignmentId: id,
+    sequence: (previous?.sequence ?? 0) + 1,
+    nodes,
+    isClean,
+    ...(lost.length > 0 && { lost }),
+    ...(exceptions && { exceptions }),
+  }
 }

@@ -192,7 +192,8 @@ export class SharedState {
   }
 
   #ownedBy(nodeId: number): LeadsPartition {
-    const { group } = this.#options
-    return (topicId, partition) => ownerAmong(group.assignment?.nodes ?? [], topicId, partition) === nodeId
+    const { group, replica } = this.#options
+    return (topicId, partition) =>
+      ownerAmong(group.assignment?.nodes ?? [], topicId, partition, rosterIn(replica)?.exceptions) === nodeId
   }
 }

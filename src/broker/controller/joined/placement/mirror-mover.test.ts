@@ -8,9 +8,11 @@ import type { NamedPartition, Reassignment } from '../../../metadata/cluster-com
 import type { ConfigAlteration } from '../../../metadata/controller-port.ts'
 import { fakeId, javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
 import type { MetadataImage } from '../../../metadata/metadata-image.ts'
+import { FakeReassigner } from '../fakes/fake-reassigner.ts'
 import { MirrorMover } from './mirror-mover.ts'
 import { OwnTopicKeeper } from './own-topic-keeper.ts'
 
+const PIN = `lockstep.node.pinned.${fakeId('m')}`
 const accepted = { errorCode: 0, errorMessage: null }
 
 /** Accepts everything, changes nothing, and remembers. */
@@ -47,7 +49,12 @@ test('whoever is in sync leads at once, others when they have caught up', async 
   const planned = await mover.move(request, { dryRun: true })
   deepStrictEqual([requested, planned.map(({ copies }) => copies)], [[], [false, true]])
   const outcomes = await mover.move(request, { dryRun: false })
-  deepStrictEqual(requested, ['reassign m-0 1002,1001,1,2', 'reassign m-1 1002,1001,1', 'elect m-0'])
+  deepStrictEqual(requested, [
+    `set ${PIN}=3 of 1002`,
+    'reassign m-0 1002,1001,1,2',
+    'reassign m-1 1002,1001,1',
+    'elect m-0',
+  ])
   deepStrictEqual(
     outcomes.map(({ error }) => error),
     [null, null],
@@ -62,7 +69,7 @@ test('a replica whose broker is not registered any more is left out, or nothing 
     }),
   )
   await new MirrorMover({ controller, ownerOf }).move({ node: 1002, topicIds: [fakeId('m')] }, { dryRun: false })
-  deepStrictEqual(requested, ['reassign m-0 1002,1'])
+  deepStrictEqual(requested, [`set ${PIN}=1 of 1002`, 'reassign m-0 1002,1'])
 })
 
 test('a drain marks the node first, moves only what is ours, and can be taken back', async () => {
@@ -109,4 +116,43 @@ test('a node whose link state is outdated refuses a drain, which would leave mir
   for (const dryRun of [true, false])
     await rejects(mover.drain(1001, { dryRun }), /node 1002 does not respond, so it does not know all mirrors/)
   deepStrictEqual(requested, [])
+})
+
+test('a move replaces the pins of its partitions, even if their leader stays, and a move to no node removes them', async () => {
+  const image = joinedImage({
+    brokers: [javaBroker(1), javaBroker(2), ...nodes],
+    topics,
+    brokerConfigs: { 1002: { [PIN]: '3' } },
+  })
+  const requestsOf = async (node: number | null, partition?: number): Promise<string[]> => {
+    const { requested, controller } = recorded(image)
+    await new MirrorMover({ controller, ownerOf }).move({ node, partition, topicIds: [fakeId('m')] }, { dryRun: false })
+    return requested
+  }
+  deepStrictEqual(await requestsOf(1001, 1), [`set ${PIN}=1 of 1002`, `set ${PIN}=2 of 1001`])
+  deepStrictEqual(await requestsOf(null), [`delete ${PIN}=null of 1002`])
+  deepStrictEqual(await requestsOf(1001, 2 ** 40), [])
+})
+
+test('a policy that refuses the pin does not prevent the move', async () => {
+  const controller = new FakeReassigner({
+    version: '4.3',
+    brokers: [javaBroker(1), ...nodes],
+    topic: 'm',
+    placed: partitionOn([1001, 1002, 1]),
+  })
+  controller.refusesConfigs = true
+  await new MirrorMover({ controller, ownerOf }).move({ node: 1002, topicIds: [fakeId('m')] }, { dryRun: false })
+  strictEqual(controller.placed.leader, 1002)
+})
+
+test('a node removes its pins of stopped and deleted mirrors, and no other config', async () => {
+  const stale = ['theirs', 'deleted'].map(name => `lockstep.node.pinned.${fakeId(name)}`)
+  const configs = Object.fromEntries([PIN, 'lockstep.node.draining', ...stale].map(key => [key, '1']))
+  const { requested, controller } = recorded(joinedImage({ brokers: nodes, topics, brokerConfigs: { 1001: configs } }))
+  await new MirrorMover({ controller, ownerOf }).unpinFormerMirrors(1001)
+  deepStrictEqual(
+    requested,
+    stale.map(key => `delete ${key}=null of 1001`),
+  )
 })

@@ -1,11 +1,16 @@
 /** Carries out moves of mirror partitions between Lockstep nodes, and empties nodes; REST asks it. */
+
+import { SerialQueue } from '../../../../core/async/serial-queue.ts'
+import type { Logger } from '../../../../core/logger.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { ErrorCode, errorName } from '../../../../kafka/protocol/errors.ts'
 import type { ApiError } from '../../../metadata/api-error.ts'
 import type { ClusterCommands } from '../../../metadata/cluster-commands.ts'
 import type { Controller } from '../../../metadata/controller-port.ts'
+import { lockstepNodes } from '../../../metadata/lockstep-nodes.ts'
 import type { MetadataImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { alterNodeConfigs } from '../../../metadata/placement/node-configs.ts'
+import { type PinRequest, pinChanges, pinRemovals } from '../../../metadata/placement/pins.ts'
 import { DRAINING_CONFIG, isDraining } from '../../../metadata/placement/usable-brokers.ts'
 import { joinedError } from '../joined-errors.ts'
 import { type MovePlan, type PlannedMove, planDrain, planMove } from './move-plan.ts'
@@ -19,6 +24,7 @@ export interface MirrorMoverOptions {
   readonly ownerOf: (topic: TopicImage) => TopicOwner
   /** Why `ownerOf` may not know all mirrors, if it may not. */
   readonly outdatedState?: () => string | undefined
+  readonly logger?: Logger
 }
 
 /** A move and what became of it: asked for, and done as soon as whoever is to lead is in sync. */
@@ -36,20 +42,33 @@ const BATCH_MAX = 200
 
 export class MirrorMover {
   readonly #options: MirrorMoverOptions
+  /** Concurrent moves within one topic change the same config. */
+  readonly #pinning = new SerialQueue()
 
   constructor(options: MirrorMoverOptions) {
     this.#options = options
   }
 
-  /** `node` leads the partitions of these mirrors from now on. Rejects with MOVE_REFUSED. */
+  /** `node` leads the partitions of these mirrors from now on. Null returns them to the balancer. Rejects with MOVE_REFUSED. */
   async move(
-    request: { readonly node: number; readonly topicIds: readonly Uuid[]; readonly partition?: number | undefined },
+    request: {
+      readonly node: number | null
+      readonly topicIds: readonly Uuid[]
+      readonly partition?: number | undefined
+    },
     { dryRun }: MoveOptions,
   ): Promise<MoveOutcome[]> {
     const { image } = this.#options.controller
     const topics = request.topicIds.flatMap(id => image.topics.get(id) ?? [])
     const { node, partition } = request
-    return await this.#carryOut(planMove(image, { node, topics, partition }), dryRun)
+    const plan = node === null ? { moves: [], problem: undefined } : planMove(image, { node, topics, partition })
+    const refused = plan.problem === undefined && !dryRun ? await this.#pin({ node, topics, partition }) : undefined
+    if (refused !== undefined) {
+      if (node === null) throw joinedError('MOVE_REFUSED', { why: `the pins could not be removed: ${refused}` })
+      // A move also repairs a mirror that no node leads, so a policy on configs must not prevent it.
+      this.#options.logger?.warn('the moved partitions could not be pinned, so they may move again', { error: refused })
+    }
+    return await this.#carryOut(plan, dryRun)
   }
 
   /**
@@ -76,6 +95,31 @@ export class MirrorMover {
   /** The node may get new mirrors again. */
   async resume(node: number): Promise<void> {
     if (isDraining(this.#options.controller.image, node)) await this.#setDraining(node, false)
+  }
+
+  /** Each node calls this for itself, because an uninstall cannot change the configs of a node that has stopped. */
+  async unpinFormerMirrors(node: number): Promise<void> {
+    const { controller, ownerOf } = this.#options
+    const removals = pinRemovals(controller.image, node, topic => ownerOf(topic) === 'foreign')
+    await alterNodeConfigs(controller, node, removals.slice(0, BATCH_MAX))
+  }
+
+  /** Resolves to the controller's reason if it refuses. The old pins go first, so that no partition ever has two. */
+  #pin(request: PinRequest): Promise<string | undefined> {
+    const { controller } = this.#options
+    return this.#pinning.run(async () => {
+      const others = lockstepNodes(controller.image).flatMap(({ brokerId }) =>
+        brokerId === request.node ? [] : brokerId,
+      )
+      for (const holder of others.concat(request.node ?? [])) {
+        const changes = pinChanges(controller.image, holder, request)
+        for (let index = 0; index < changes.length; index += BATCH_MAX) {
+          const refused = await alterNodeConfigs(controller, holder, changes.slice(index, index + BATCH_MAX))
+          if (refused !== undefined) return refused
+        }
+      }
+      return undefined
+    })
   }
 
   async #setDraining(node: number, draining: boolean): Promise<void> {

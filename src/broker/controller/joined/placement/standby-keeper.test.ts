@@ -6,7 +6,7 @@ import { ManualClock } from '../../../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../../../core/logger.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import type { Reassignment } from '../../../metadata/cluster-commands.ts'
-import { javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
+import { fakeId, javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../../../metadata/metadata-image.ts'
 import { DRAINING_CONFIG } from '../../../metadata/placement/usable-brokers.ts'
 import { StandbyKeeper } from './standby-keeper.ts'
@@ -125,4 +125,26 @@ test('what is refused is asked for again', async t => {
   await clock.advance(4000)
   const [first] = requested
   deepStrictEqual([first, requested.at(-1), requested.length > 1], ['m-0 1002,1001,1', 'm-0 1002,1001,1', true])
+})
+
+test('a first standby does not become the leader of a pinned partition, or while the links forbid moves', () => {
+  const topics = {
+    m: [
+      [1001, 1],
+      [1001, 1],
+    ],
+  }
+  const brokerConfigs = { 1001: { [`lockstep.node.pinned.${fakeId('m')}`]: '1' } }
+  const image = joinedImage({ brokers: two, topics, brokerConfigs })
+  deepStrictEqual(planned(image), ['m-0 1001,1002,1', 'm-1 1002,1001,1'])
+  const kept = planStandbys(image, {
+    node: 1001,
+    topics: image.topics.values(),
+    inFlightMax: 20,
+    keepsLeaders: () => true,
+  })
+  deepStrictEqual(
+    kept.map(({ replicas }) => replicas?.join()),
+    ['1001,1002,1', '1001,1002,1'],
+  )
 })

@@ -10,7 +10,7 @@ import type { ClusterCommands } from '../../../metadata/cluster-commands.ts'
 import type { Controller } from '../../../metadata/controller-port.ts'
 import type { MetadataImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { CheckLoop } from './check-loop.ts'
-import { planStandbys } from './standby-plan.ts'
+import { planStandbys, type StandbysWanted } from './standby-plan.ts'
 
 export interface StandbyKeeperOptions {
   readonly brokerId: number
@@ -19,6 +19,7 @@ export interface StandbyKeeperOptions {
   }
   /** Does it follow its source, and is not on its way to become an ordinary topic, or a mirror? */
   readonly isMirroring: (topic: TopicImage) => boolean
+  readonly keepsLeaders?: StandbysWanted['keepsLeaders']
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -70,8 +71,8 @@ export class StandbyKeeper {
   }
 
   #plan(image: MetadataImage) {
-    const { brokerId, isMirroring } = this.#options
+    const { brokerId, isMirroring, keepsLeaders } = this.#options
     const topics = image.topics.values().filter(isMirroring)
-    return planStandbys(image, { node: brokerId, topics, inFlightMax: IN_FLIGHT_MAX })
+    return planStandbys(image, { node: brokerId, topics, inFlightMax: IN_FLIGHT_MAX, keepsLeaders })
   }
 }

@@ -2,10 +2,13 @@
  * Which mirror partitions get a stand-in, and who leads them then: pure decisions over the image, carried out by the
  * keeper of stand-ins.
  */
+
+import type { Uuid } from '../../../../core/uuid.ts'
 import type { NamedPartition, Reassignment } from '../../../metadata/cluster-commands.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/metadata-image.ts'
 import { least } from '../../../metadata/placement/java-replicas.ts'
 import { firstPlaces, STANDBYS_MAX } from '../../../metadata/placement/mirror-placement.ts'
+import { pinsOf } from '../../../metadata/placement/pins.ts'
 import { copyingReplicas, isPending, isStalled } from '../../../metadata/placement/reassignment.ts'
 import { isDraining, lockstepReplicas, usableLockstepNodes } from '../../../metadata/placement/usable-brokers.ts'
 
@@ -16,25 +19,32 @@ export interface StandbysWanted {
   readonly topics: Iterable<TopicImage>
   /** How many partitions may be on their way at a time: each is copied whole. */
   readonly inFlightMax: number
+  /** True while no new standby may become the leader. */
+  readonly keepsLeaders?: (() => boolean) | undefined
 }
 
 /**
  * Mirrors that were created before there was another node, or restored by the link coordinator, lack what new mirrors
- * have. The node that is added leads at the end where it leads less than this one: such partitions are spread, once;
- * where somebody moves one to afterwards it stays.
+ * have. The node that is added leads at the end where it leads less than this one: such partitions are spread, once,
+ * unless they are pinned.
  */
-export function planStandbys(image: MetadataImage, { node, topics, inFlightMax }: StandbysWanted): Reassignment[] {
+export function planStandbys(
+  image: MetadataImage,
+  { node, topics, inFlightMax, keepsLeaders }: StandbysWanted,
+): Reassignment[] {
   const others = usableLockstepNodes(image).flatMap(({ brokerId }) => (brokerId === node ? [] : [brokerId]))
   if (others.length === 0 || isDraining(image, node)) return []
   const { alone, inFlight } = partitionsOf(image, node, topics)
+  const maySpread = alone.length > 0 && !keepsLeaders?.()
   const leads = firstPlaces(image)
   const standsIn = new Map<number, number>()
   const leadsOf = (id: number): number => leads.get(id) ?? 0
-  return alone.slice(0, Math.max(0, inFlightMax - inFlight)).flatMap(({ topic, partition, placed }) => {
+  return alone.slice(0, Math.max(0, inFlightMax - inFlight)).flatMap(({ topic, topicId, partition, placed }) => {
     const added = least(others, id => [leadsOf(id), standsIn.get(id) ?? 0])
     if (added === undefined) return []
     const behind = placed.replicas.filter(id => id !== node)
-    const isSpread = leadsOf(node) - leadsOf(added) >= 2
+    const isPinned = pinsOf(image, [node], topicId)(partition) !== undefined
+    const isSpread = leadsOf(node) - leadsOf(added) >= 2 && !isPinned && maySpread
     if (isSpread) {
       leads.set(added, leadsOf(added) + 1)
       leads.set(node, leadsOf(node) - 1)
@@ -44,6 +54,7 @@ export function planStandbys(image: MetadataImage, { node, topics, inFlightMax }
 }
 
 interface Alone extends NamedPartition {
+  readonly topicId: Uuid
   readonly placed: PartitionImage
 }
 
@@ -58,7 +69,7 @@ function partitionsOf(image: MetadataImage, node: number, topics: Iterable<Topic
       // An addition that waits for a stopped broker may be pending for days.
       const isBusy = isPending(placed) && (placed.removingReplicas.length > 0 || !isStalled(image, placed))
       if (!isBusy && placed.replicas[0] === node && lockstepReplicas(image, placed.replicas).length <= STANDBYS_MAX)
-        alone.push({ topic: topic.name, partition, placed })
+        alone.push({ topic: topic.name, topicId: topic.id, partition, placed })
     }
   return { alone, inFlight }
 }
