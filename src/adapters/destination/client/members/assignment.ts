@@ -70,6 +70,7 @@ export function ownerAmong(
   partition: number,
   exceptions?: Exceptions,
 ): number | undefined {
+  if (nodes.length === 1) return nodes[0]?.nodeId
   const key = partitionKey(topicId, partition)
   const chosen = exceptions?.[key]
   if (chosen !== undefined && nodes.some(({ nodeId }) => nodeId === chosen)) return chosen
