@@ -63,7 +63,7 @@ export function setOutcomes(rows: readonly AlterRow[], atMs: number, exportsShow
       !fallback &&
         (isDry
           ? 'The failover would export and drop the records beyond the cut.'
-          : 'Start its application with empty local state.'),
+          : `${writeBack ? 'Write its inputs back, and then start' : 'Start'} its application with empty local state.`),
       unknown.length > 0 &&
         `The exports of ${nodesText(unknown)} are unknown, so check lockstep.export.directory and the stray partitions there.`,
       records > 0 &&

@@ -6,6 +6,7 @@ import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
+import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import { writeStatus } from '../../link/views/write-status.ts'
 import type { HostCluster } from '../host-cluster/host-cluster.ts'
@@ -13,11 +14,13 @@ import { linkStates } from '../migration/link-states.ts'
 import type { ExportFile } from './export-file.ts'
 import type { Place } from './fenced-producer.ts'
 import { JOURNAL } from './journal.ts'
+import { batchesUpTo, offsetOf } from './log-searches.ts'
 
 export interface TargetOptions {
   /** Undefined selects the topic of each export. */
   readonly topic: string | undefined
   readonly overwritesNewerValues: boolean
+  readonly skipsTransactions?: boolean | undefined
 }
 
 /** An export, and the partition that takes its records. */
@@ -45,7 +48,12 @@ export async function checkTargets(
   for (const [name, same] of Map.groupBy(files, ({ origin }) => options.topic ?? origin.topic)) {
     const topic = await writableTopic(cluster, name, states)
     const configs = await cluster.configs('any', 'topic', name)
-    warnings.push(...configWarnings(name, configs, same, options))
+    const isCompacted = configs.get('cleanup.policy')?.includes('compact') === true
+    // The exports of a consistency set continue their topic, so nothing is replaced before its producers restart.
+    const isContinued =
+      isCompacted && options.skipsTransactions && options.topic === undefined && !(await hasNewerRecords(cluster, same))
+    if (isCompacted && !isContinued) warnings.push(compactionWarning(name, options))
+    warnings.push(...configWarnings(name, configs, same))
     const batchBytesMax = Number(configs.get('max.message.bytes') ?? Infinity)
     for (const file of same) {
       const { partition } = file.origin
@@ -108,23 +116,37 @@ async function writableTopic(
   return topic
 }
 
+/** True if a partition has a record at or above the first offset of its export, or that cannot be ruled out. */
+async function hasNewerRecords(cluster: HostCluster, files: readonly ExportFile[]): Promise<boolean> {
+  for (const { origin } of files) {
+    const from = origin.fromOffset
+    if (from < (await offsetOf(cluster, origin, 'earliest')) || from > (await offsetOf(cluster, origin, 'latest')))
+      return true
+    for await (const { header } of batchesUpTo(cluster, origin, { from, fence: undefined }))
+      if (!isControl(header)) return true
+  }
+  return false
+}
+
+function compactionWarning(name: string, { overwritesNewerValues }: TargetOptions): string {
+  const replaces = 'is compacted, so an exported value or tombstone replaces any newer value of its key'
+  if (!overwritesNewerValues)
+    throw new Error(
+      `topic "${name}" ${replaces}. Accept that with --overwrite-newer-values, or write to another topic with --topic`,
+    )
+  return `Topic "${name}" ${replaces}.`
+}
+
 function configWarnings(
   name: string,
   configs: ReadonlyMap<string, string | null>,
   files: readonly ExportFile[],
-  { overwritesNewerValues }: TargetOptions,
 ): string[] {
   const policy = configs.get('cleanup.policy') ?? ''
-  const replaces = 'is compacted, so an exported value or tombstone replaces any newer value of its key'
-  if (policy.includes('compact') && !overwritesNewerValues)
-    throw new Error(
-      `topic "${name}" ${replaces}. Accept that with --overwrite-newer-values, or write to another topic with --topic`,
-    )
   const isRestamped = configs.get('message.timestamp.type') === 'LogAppendTime'
   const retentionMs = policy.includes('delete') && !isRestamped ? Number(configs.get('retention.ms') ?? -1) : -1
   const isExpired = ({ oldestTimestampMs = Infinity }: ExportFile) => oldestTimestampMs < Date.now() - retentionMs
   return [
-    policy.includes('compact') && `Topic "${name}" ${replaces}.`,
     isRestamped && `Topic "${name}" uses LogAppendTime, so the brokers replace the timestamps of the records.`,
     retentionMs >= 0 &&
       files.some(isExpired) &&

@@ -11,6 +11,7 @@ export interface ExportFile {
   readonly origin: {
     readonly topic: string
     readonly partition: number
+    readonly fromOffset: number
     /** Only the export of a recopy has these ids. */
     readonly clusterId: string | undefined
     readonly topicId: string | undefined

@@ -37,7 +37,7 @@ const EXPORTED = ['in a transaction', 'a', 'b', 'stranded'].map((value, index) =
 async function mirroredIn(log: Buffer[], { start = 0, isRecopy = true } = {}): Promise<number[]> {
   const file: ExportFile = {
     path: '',
-    origin: { ...place, clusterId: undefined, topicId: isRecopy ? 'id' : undefined },
+    origin: { ...place, fromOffset: 0, clusterId: undefined, topicId: isRecopy ? 'id' : undefined },
     oldestTimestampMs: 1,
     async *committed() {
       const bytes = Buffer.concat(EXPORTED)

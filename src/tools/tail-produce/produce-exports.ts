@@ -11,7 +11,6 @@ import { mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
 export interface ProduceOptions extends TargetOptions {
   readonly dryRun: boolean
   readonly repeatsUncertain: boolean
-  readonly skipsTransactions?: boolean | undefined
   /** Ends the run between two batches. */
   readonly signal: AbortSignal
 }

@@ -123,6 +123,14 @@ export function tailProduceTests(siteOf: () => TailSite): void {
     deepStrictEqual(await valuesIn('mixed'), ['b'])
   })
 
+  test("a set's export needs no consent for a compacted topic, unless that has newer records", async () => {
+    await siteOf().createTopic('table', { 'cleanup.policy': 'compact' })
+    await siteOf().write('table', ['old'])
+    deepStrictEqual(await countsOf(await exported('table', batch(1, ['a'])), '--skip-transactions'), [[1, 0, 0]])
+    match((await run(await exported('table', batch(1, ['b'])), '--skip-transactions')).err, /--overwrite-newer-values/)
+    deepStrictEqual(await valuesIn('table'), ['old', 'a'])
+  })
+
   test('committed records arrive whole with their origin, and a second run writes nothing', async () => {
     const site = siteOf()
     await site.createTopic('whole')
