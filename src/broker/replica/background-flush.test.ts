@@ -108,11 +108,40 @@ test('a replicated log waits for 12 intervals, unless it has hidden records or a
   }
   for (const [name, change] of Object.entries(kinds)) {
     const log = { logEndOffset: 1, flushedOffset: 0, flush: async () => flushed.push(name) }
-    flush.add({ log, visibleEnd: 1, assignment: { isr: [1, 2] }, settings: { flushMs: Infinity }, ...change } as never)
+    flush.add({
+      log,
+      visibleEnd: 1,
+      highWatermark: 1,
+      assignment: { isr: [1, 2] },
+      settings: { flushMs: Infinity },
+      ...change,
+    } as never)
   }
   await clock.advance(11_000)
   strictEqual(flushed.join(), 'alone,held,hasty')
   await clock.advance(1000)
   strictEqual(flushed.join(), 'alone,held,hasty,replicated')
   strictEqual(clock.pending, 0)
+})
+
+// The last Kafka broker stays in the ISR when it stops fetching, so this node may have the only copy.
+test('a log whose high watermark stalls is flushed after two intervals, unlike one that is a moment behind', async () => {
+  const clock = new ManualClock()
+  const flush = new BackgroundFlush({ intervalMs: 1000, clock, failed: () => {} })
+  const flushed: string[] = []
+  const replicas = ['stalled', 'busy'].map(name => ({
+    name,
+    log: { logEndOffset: 0, flushedOffset: 0, flush: async () => flushed.push(name) },
+    assignment: { isr: [1, 2] },
+    settings: { flushMs: Infinity },
+  }))
+  for (const end of [1, 2]) {
+    for (const replica of replicas) {
+      replica.log.logEndOffset = end
+      const highWatermark = replica.name === 'busy' ? end - 1 : 0
+      flush.add(Object.assign(replica, { visibleEnd: end, highWatermark }) as never)
+    }
+    await clock.advance(1000)
+  }
+  strictEqual(flushed.join(), 'stalled')
 })

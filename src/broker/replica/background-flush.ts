@@ -11,7 +11,8 @@ export class BackgroundFlush {
   readonly #intervalMs: number
   readonly #clock: Clock
   readonly #failed: (partition: Replica, error: unknown) => void
-  readonly #dirty = new Set<Replica>()
+  /** With the log end offset at the last interval that left the partition unflushed, or 0. */
+  readonly #dirty = new Map<Replica, number>()
   /** Partitions whose `flush.ms` is shorter than the interval. */
   readonly #hasty = new Map<Replica, Timer>()
   /** Partitions whose flush is due but has not started. */
@@ -42,7 +43,11 @@ export class BackgroundFlush {
 
   #addDirty(partition: Replica): void {
     if (this.#closed) return
-    this.#dirty.add(partition)
+    if (!this.#dirty.has(partition)) this.#dirty.set(partition, 0)
+    this.#startInterval()
+  }
+
+  #startInterval(): void {
     this.#timer ??= this.#clock.after(this.#intervalMs, () => this.#flushDirty())
   }
 
@@ -73,15 +78,21 @@ export class BackgroundFlush {
   #flushDirty(): void {
     this.#timer = undefined
     const includesReplicated = ++this.#intervals % REPLICATED_INTERVALS === 0
-    for (const partition of this.#dirty) {
-      if (!includesReplicated && this.#mayWait(partition)) this.#addDirty(partition)
+    for (const [partition, earlierEnd] of this.#dirty) {
+      if (!includesReplicated && this.#mayWait(partition, earlierEnd))
+        this.#dirty.set(partition, partition.log.logEndOffset)
       else if (this.#dirty.delete(partition)) this.#queue.add(partition)
     }
+    if (this.#dirty.size > 0) this.#startInterval()
     this.#workOn()
   }
 
-  #mayWait({ assignment, settings, visibleEnd, log, unavailable }: Replica): boolean {
-    const isReplicated = assignment.isr.length > 1 && visibleEnd === log.logEndOffset
+  /** Only the high watermark proves that a Kafka broker has the records, because the last one never leaves the ISR. */
+  #mayWait(
+    { assignment, settings, highWatermark, visibleEnd, log, unavailable }: Replica,
+    earlierEnd: number,
+  ): boolean {
+    const isReplicated = assignment.isr.length > 1 && highWatermark >= earlierEnd && visibleEnd === log.logEndOffset
     return isReplicated && !unavailable && settings.flushMs >= REPLICATED_INTERVALS * this.#intervalMs
   }
 
