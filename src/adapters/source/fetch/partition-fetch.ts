@@ -64,6 +64,8 @@ export class PartitionFetch {
   deliveringSinceMs = 0
   /** True if the sink's last wait took longer than a round trip. */
   hasSlowSink = false
+  /** Grows when records are discarded because the sink is busy, and falls by one with each call of the sink. */
+  discardDebt = 0
   /** When its slot last received records for it. */
   servedAtMs = 0
   readonly #clock: Clock

@@ -1,5 +1,5 @@
 /** When a partition stays in the fetches of a distant source, and that its sink never receives another offset than its own. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { BATCH_BYTES } from '../fakes/fake-fetch.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
@@ -54,4 +54,31 @@ test('a sink that stops gets nothing of the fetch in flight', async t => {
   kafka.append('orders', 0, 1)
   await pass(1000)
   equal(sink.offset, 1)
+})
+
+// The last call does not predict the next if the destination takes about as long as a round trip to the source.
+test('a sink that is slow in every other call does not have its records fetched twice each time', async t => {
+  const { kafka, sink, endCall, until, pass } = await busySink(t)
+  endCall()
+  const served: number[] = []
+  let end = 1
+  kafka.onFetch = ({ fetchOffset }) => void (fetchOffset < end && served.push(fetchOffset))
+  const append = (): void => {
+    end++
+    kafka.append('orders', 0, 1)
+  }
+  for (let round = 0; round < 10; round++) {
+    await pass(100)
+    const call = Promise.withResolvers<void>()
+    sink.hold = call.promise
+    append()
+    await until(() => sink.offset === end)
+    append()
+    await pass(200)
+    call.resolve()
+    await until(() => sink.offset === end)
+  }
+  equal(sink.received.length, 21)
+  const repeated = served.length - new Set(served).size
+  ok(repeated <= 2, `${repeated} records were fetched twice`)
 })

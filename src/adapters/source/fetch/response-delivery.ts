@@ -51,6 +51,9 @@ export const SILENCE_MS_MAX = 1000
 /** While a follower's log start offset is ahead of the leader's, the partition returns to the leader this often. */
 const LEADER_CHECK_MS = 5000
 
+/** Discarded records cross the network twice, so a partition risks that about once in so many calls of its sink. */
+const CALLS_PER_DISCARD = 32
+
 /**
  * Calls all sinks in one loop, and waits for none. A partition that has caught up stays in its slot's fetches, unless its
  * sink has to wait. With a distant source it stays even then, because a missed request would cost a round trip.
@@ -73,7 +76,10 @@ export class ResponseDelivery {
       const { partition } = polled
       recordBytes += part?.records?.length ?? 0
       // The source returns these records again when the sink is ready for them.
-      if (partition.phase === 'delivering') response.fetches.take(partition)
+      if (partition.phase === 'delivering') {
+        response.fetches.take(partition)
+        if (part?.records?.length) partition.discardDebt += CALLS_PER_DISCARD
+      }
       if (partition.phase !== 'fetching') continue
       let isHeld = true
       const release = (): void => {
@@ -107,7 +113,9 @@ export class ResponseDelivery {
     } catch (failed) {
       outcome = { failed }
     }
-    const isQuick = !(outcome instanceof Promise) || (isDistant && !partition.hasSlowSink)
+    if (partition.discardDebt > 0) partition.discardDebt--
+    const mayFetchAhead = isDistant && !partition.hasSlowSink && partition.discardDebt < CALLS_PER_DISCARD
+    const isQuick = !(outcome instanceof Promise) || mayFetchAhead
     if (isCaughtUp && isQuick && mayStay(polled, response)) fetches.advance(polled, nextOffset, receivedMs)
     else fetches.take(partition)
     if (outcome instanceof Promise) this.#awaitSink(polled, batches, response, outcome)
