@@ -92,7 +92,7 @@ export async function openPlacement(parts: PlacementParts, startup: Startup): Pr
   const mover = new MirrorMover({ controller, ownerOf, outdatedState, logger })
   const unpinning = new CheckLoop({
     clock,
-    check: () => mover.unpinFormerMirrors(brokerId).then(() => false),
+    check: () => mover.unpinFormerMirrors(brokerId, clock.monotonicMs()).then(() => false),
     failed: error => logger.warn('could not remove the pins of former mirrors', { reason: messageOf(error) }),
   })
   startup.onStop('removal of pins', () => unpinning.close())

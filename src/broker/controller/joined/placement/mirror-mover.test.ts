@@ -4,6 +4,7 @@ import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../../../core/fakes/manual-clock.ts'
 import { silentLogger } from '../../../../core/logger.ts'
+import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import type { NamedPartition, Reassignment } from '../../../metadata/cluster-commands.ts'
 import type { ConfigAlteration } from '../../../metadata/controller-port.ts'
 import { fakeId, javaBroker, joinedImage, lockstepBroker, partitionOn } from '../../../metadata/fakes/joined-images.ts'
@@ -150,9 +151,21 @@ test('a node removes its pins of stopped and deleted mirrors, and no other confi
   const stale = ['theirs', 'deleted'].map(name => `lockstep.node.pinned.${fakeId(name)}`)
   const configs = Object.fromEntries([PIN, 'lockstep.node.draining', ...stale].map(key => [key, '1']))
   const { requested, controller } = recorded(joinedImage({ brokers: nodes, topics, brokerConfigs: { 1001: configs } }))
-  await new MirrorMover({ controller, ownerOf }).unpinFormerMirrors(1001)
+  await new MirrorMover({ controller, ownerOf }).unpinFormerMirrors(1001, 0)
   deepStrictEqual(
     requested,
     stale.map(key => `delete ${key}=null of 1001`),
   )
+})
+
+test('a refused removal of pins is reported, and repeated only after five minutes', async t => {
+  const image = joinedImage({ brokers: nodes, topics: {}, brokerConfigs: { 1001: { [PIN]: '1' } } })
+  const incrementalAlterConfigs = t.mock.fn(async (alterations: readonly ConfigAlteration[]) =>
+    alterations.map(({ resource }) => ({ resource, errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: 'frozen' })),
+  )
+  const mover = new MirrorMover({ controller: { ...recorded(image).controller, incrementalAlterConfigs }, ownerOf })
+  await rejects(mover.unpinFormerMirrors(1001, 0), /frozen/)
+  await mover.unpinFormerMirrors(1001, 299_000)
+  await rejects(mover.unpinFormerMirrors(1001, 300_000), /frozen/)
+  strictEqual(incrementalAlterConfigs.mock.callCount(), 2)
 })

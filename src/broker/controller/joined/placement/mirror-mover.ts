@@ -39,11 +39,13 @@ export interface MoveOptions {
 }
 
 const BATCH_MAX = 200
+const UNPIN_RETRY_MS = 5 * 60_000
 
 export class MirrorMover {
   readonly #options: MirrorMoverOptions
   /** Concurrent moves within one topic change the same config. */
   readonly #pinning = new SerialQueue()
+  #unpinFromMs = Number.NEGATIVE_INFINITY
 
   constructor(options: MirrorMoverOptions) {
     this.#options = options
@@ -98,10 +100,14 @@ export class MirrorMover {
   }
 
   /** Each node calls this for itself, because an uninstall cannot change the configs of a node that has stopped. */
-  async unpinFormerMirrors(node: number): Promise<void> {
+  async unpinFormerMirrors(node: number, nowMs: number): Promise<void> {
+    if (nowMs < this.#unpinFromMs) return
     const { controller, ownerOf } = this.#options
     const removals = pinRemovals(controller.image, node, topic => ownerOf(topic) === 'foreign')
-    await alterNodeConfigs(controller, node, removals.slice(0, BATCH_MAX))
+    const refused = await alterNodeConfigs(controller, node, removals.slice(0, BATCH_MAX))
+    if (refused === undefined) return
+    this.#unpinFromMs = nowMs + UNPIN_RETRY_MS
+    throw new Error(refused)
   }
 
   /** Resolves to the controller's reason if it refuses. The old pins go first, so that no partition ever has two. */
