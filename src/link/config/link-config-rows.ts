@@ -217,7 +217,7 @@ const fetchRows = {
     default: 1,
     min: 1,
     max: 16,
-    doc: 'Connections per source broker; 1 = automatic: up to 4, one for live traffic from a near source, and more for a backlog at a distant source.',
+    doc: 'Connections per source broker; 1 = automatic: up to 4, one for live traffic, and more for a backlog at a distant source.',
   }),
   'replica.fetch.max.bytes': intRow({
     default: 5_242_880,
