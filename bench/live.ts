@@ -86,8 +86,8 @@ const stretches = new Map<string, Stretch>()
 try {
   const site = await LiveSite.start(opened)
   console.log(`Medians and ranges of ${runs} runs of ${seconds} s. CPU time is a percentage of one core.`)
-  for (const line of values['mirror-maker'] ? lines : []) await measureMirrorMaker(site, line)
   for (const line of values.floor ? lines : []) await measureFloor(site, line)
+  for (const line of values['mirror-maker'] ? lines : []) await measureMirrorMaker(site, line)
   for (const mode of cases.some(name => name !== 'quiet') ? modes : []) await withNode(site, mode, measureWorkloads)
   for (const mode of cases.includes('quiet') ? modes : []) {
     if (mode !== 'standalone') await site.replaceDestination()
