@@ -13,6 +13,7 @@ import { Switchback, type SwitchKind } from '../../support/switchback/switchback
 import {
   blockWithoutTopic,
   foreignWriteAfterReverse,
+  hangingTransaction,
   operatorsDeny,
   transactionWithoutRecords,
 } from '../../support/switchback/takeover-hazards.ts'
@@ -59,6 +60,10 @@ describe('client mode on both sides', { skip: skipWithout('java') }, () => {
     test(
       'waits for a transaction that has added a partition and has not written to it',
       diagnosed(() => transactionWithoutRecords(pair)),
+    )
+    test(
+      'exports a hanging transaction, and copies its topic again',
+      diagnosed(() => hangingTransaction(pair)),
     )
     test(
       "keeps an operator's DENY only if the new primary has it too",

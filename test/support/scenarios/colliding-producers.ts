@@ -3,6 +3,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { isTransactional, readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
 import { ProduceApi } from '../../../src/kafka/protocol/messages/00-produce.ts'
+import type { ClientSecurity } from '../clients/client-record.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'
 import { batchField, dumpLog } from './logs.ts'
@@ -16,14 +17,23 @@ const VALUES = ['host 0', 'host 1', 'host 2', 'host 3', 'host 4']
 export const PLANTED = 5
 
 /** Sends one batch to partition 0 at exactly this broker. */
-export function produceBatch(address: string, topic: string, records: Buffer): Promise<void> {
-  return withBroker(address, async connection => {
-    const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
-    const transactionalId = isTransactional(readBatchHeader(records, 0)) ? 'planted' : null
-    const request = { transactionalId, acks: -1, timeoutMs: 30_000, topicData }
-    const { response } = await connection.send(ProduceApi, request, { version: 9 })
-    strictEqual(response.responses[0]?.partitionResponses[0]?.errorCode, 0)
-  })
+export function produceBatch(
+  address: string,
+  topic: string,
+  records: Buffer,
+  security?: ClientSecurity,
+): Promise<void> {
+  return withBroker(
+    address,
+    async connection => {
+      const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
+      const transactionalId = isTransactional(readBatchHeader(records, 0)) ? 'planted' : null
+      const request = { transactionalId, acks: -1, timeoutMs: 30_000, topicData }
+      const { response } = await connection.send(ProduceApi, request, { version: 9 })
+      strictEqual(response.responses[0]?.partitionResponses[0]?.errorCode, 0)
+    },
+    security,
+  )
 }
 
 export class CollidingProducers {

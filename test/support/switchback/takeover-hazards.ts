@@ -1,5 +1,9 @@
 /** What can keep a topic with records from becoming a client-mode mirror. Each scenario has its own topics. */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { findCoordinators } from '../../../src/kafka/client/group-requests.ts'
 import {
   addPartitionToTransaction,
@@ -8,10 +12,12 @@ import {
   over,
   type SendInVersions,
 } from '../../../src/kafka/client/transaction-requests.ts'
+import { buildBatch } from '../../../src/kafka/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
 import { withBroker } from '../clients/direct.ts'
 import { eventually } from '../eventually.ts'
 import { rangesOf } from '../managed/service-site.ts'
+import { produceBatch } from '../scenarios/colliding-producers.ts'
 import type { Acl } from '../security/acls-in-force.ts'
 import { authOf } from '../security/plain-cluster.ts'
 import type { Region } from './region.ts'
@@ -78,6 +84,36 @@ export async function transactionWithoutRecords(pair: RegionPair): Promise<void>
   await west.link.waitForStatus(reversed, 'STOPPED')
   await assertContinuesAt(pair, reversed, RECORDS + 1)
   await assertRestoreRefused(east, restored, /without a new copy.*ends at offset 11/)
+}
+
+/** A cluster that is killed during a commit can complete the transaction without writing its markers. */
+export async function hangingTransaction(pair: RegionPair): Promise<void> {
+  const { east, west } = pair
+  const topic = 'hanging'
+  await createMirrored(pair, topic)
+  await west.link.failOver([topic])
+  const verify = (value: string) =>
+    east.admin.call('alter-configs', {
+      type: 'BROKER',
+      name: '',
+      set: { 'transaction.partition.verification.enable': value },
+    })
+  const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.from('undecided') }]
+  const open = buildBatch({ records, producerId: 10n ** 9n, producerEpoch: 0, baseSequence: 0, transactional: true })
+  const brokers = east.admin.bootstrap.split(',')
+  await verify('false')
+  await eventually(() => Promise.any(brokers.map(broker => produceBatch(broker, topic, open, authOf('admin')))), WAIT)
+  await verify('true')
+
+  const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
+  try {
+    await whenReady(east, `mirror truncate-and-restore ${topic} --recopy --export-dir ${folder}`, FORCED)
+    const exported = globSync(join(folder, '*/*/*.log')).map(file => readFileSync(file).includes('undecided'))
+    deepStrictEqual(exported, [true])
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+  await assertContinuesAt(pair, topic, RECORDS)
 }
 
 export async function operatorsDeny(pair: RegionPair): Promise<void> {

@@ -132,8 +132,9 @@ export async function decideRestore(
   await context.published()
   try {
     const mayRecopy = recopier?.recopy === true
-    await (mayRecopy ? endTransactions : assertNoTransactions)(context, topic)
-    const plan = await planRestore(context, link, { name: mirrorTopic, phase, mayRecopy })
+    if (!mayRecopy) await assertNoTransactions(context, topic)
+    const hasHangingTransaction = mayRecopy && (await endTransactions(context, topic))
+    const plan = await planRestore(context, link, { name: mirrorTopic, phase, mayRecopy, hasHangingTransaction })
     const { truncations, warnings, rebatchedEnds, recopy } = plan
     await phase.barrier()
     assertConsent(plan, recopier ?? {})

@@ -31,15 +31,20 @@ export async function assertNoTransactions(context: Context, topic: DestinationT
   throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
 }
 
-/** Aborts the transactions of a fenced topic. Rejects with a retriable blocker until they have ended. */
-export async function endTransactions(context: Context, topic: DestinationTopic): Promise<void> {
+/**
+ * Aborts the transactions of a fenced topic, and rejects with a retriable blocker until they have ended. Resolves to
+ * true if a transaction hangs, as it can after Kafka was killed during a commit. No coordinator will append its marker.
+ */
+export async function endTransactions(context: Context, topic: DestinationTopic): Promise<boolean> {
   const open = await pendingProducers(context, topic)
-  if (open.size === 0) return
-  const { aborted } = await takeoverOf(context).abortTransactions(topic.name, open)
+  if (open.size === 0) return false
+  const { aborted, ending } = await takeoverOf(context).abortTransactions(topic.name, open)
   if (aborted > 0)
     context.logger.warn('aborted open transactions to restore their topic', { topic: topic.name, aborted })
   const left = await pendingProducers(context, topic)
-  if (left.size > 0) throw new Error(`${openText(left)}. kafka-transactions.sh finds those that hang`)
+  if (left.size === 0) return false
+  if (aborted + ending > 0 || [...left].some(id => !open.has(id))) throw new Error(openText(left))
+  return true
 }
 
 /** A node that leads the topic can truncate a late marker, but an export must end where the log will. */

@@ -56,11 +56,19 @@ export interface RestorePlan {
   readonly warnings: readonly Warning[]
 }
 
+interface RestoreSubject {
+  readonly name: string
+  readonly mayRecopy: boolean
+  readonly phase: Phase
+  /** Forces a new copy, because `read_committed` consumers would never pass that transaction. */
+  readonly hasHangingTransaction?: boolean
+}
+
 /** Changes nothing. Throws MIRROR_CANNOT_RESTORE, SOURCE_NOT_AVAILABLE or MIRROR_LOOP. */
 export async function planRestore(
   context: Context,
   link: LinkRecord,
-  { name, phase, mayRecopy }: { readonly name: string; readonly mayRecopy: boolean; readonly phase: Phase },
+  { name, phase, mayRecopy, hasHangingTransaction }: RestoreSubject,
 ): Promise<RestorePlan> {
   const refuse = (reason: string) => linkError('MIRROR_CANNOT_RESTORE', { topic: name, reason })
   const { topicId } = localTopic(context, link, { name, refuse })
@@ -153,10 +161,11 @@ export async function planRestore(
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
     }
     const [first, ...others] = partitions.filter(({ divergence }) => divergence !== undefined)
+    const resumes = !first && !hasHangingTransaction
     // A recopy truncates nothing.
-    const refusal = !first && partitions.find(each => each.refusal)?.refusal
+    const refusal = resumes && partitions.find(each => each.refusal)?.refusal
     if (refusal) throw refuse(refusal)
-    if (!first) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
+    if (resumes) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
     const configOf = (key: string) => context.topicConfigs.of(topic.topicId, key)?.value
@@ -171,7 +180,9 @@ export async function planRestore(
       bytesPerSecondMax,
       clock: context.clock,
     }
-    const reason = `in partition ${first.partition}, ${first.divergence}${more}`
+    const reason = first
+      ? `in partition ${first.partition}, ${first.divergence}${more}`
+      : 'it has a hanging transaction'
     return { ...plan, warnings, recopy: { reason, view: await planRecopy(subject, partitions) } }
   })
 }
