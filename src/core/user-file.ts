@@ -5,6 +5,7 @@ import { open } from 'node:fs/promises'
 
 /** Large enough for a system's CA bundle and for 10,000 hashed passwords. */
 export const USER_FILE_BYTES_MAX: number = 4 * 1024 * 1024
+const CHUNK_BYTES = 16 * 1024
 
 /** A file cannot be read. The message names the path and the cause, and never quotes the content. */
 export class UserFileError extends Error {
@@ -44,10 +45,13 @@ export function readUserTextSync(path: string): string {
   try {
     file = openSync(path, 'r')
     checkBeforeReading(path, fstatSync(file))
-    const bytes = Buffer.allocUnsafe(USER_FILE_BYTES_MAX + 1)
-    let length = 0
-    for (let count = -1; count !== 0; length += count) count = readSync(file, bytes, { offset: length })
-    return decodeUserText(withinLimit(path, bytes.subarray(0, length)))
+    const chunks: Buffer[] = []
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
+    for (let [length, count] = [0, -1]; count !== 0 && length <= USER_FILE_BYTES_MAX; length += count) {
+      count = readSync(file, chunk)
+      chunks.push(Buffer.from(chunk.subarray(0, count)))
+    }
+    return decodeUserText(withinLimit(path, Buffer.concat(chunks)))
   } catch (error) {
     throw explained(path, error)
   } finally {

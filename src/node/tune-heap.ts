@@ -6,4 +6,6 @@ export function tuneHeap(): void {
   setFlagsFromString('--no-allocation-site-pretenuring')
   // By default, that generation grows to four times its live size before it is collected.
   setFlagsFromString('--heap-growing-percent=50')
+  // The young generation grows to 128 MiB. Collected when a quarter is full, it leaves most of that untouched.
+  setFlagsFromString('--minor-gc-task-trigger=25')
 }

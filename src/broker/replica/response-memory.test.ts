@@ -2,6 +2,7 @@
 import { deepStrictEqual, notStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ByteBudget } from '../../core/async/byte-budget.ts'
+import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { FrameBuffers } from '../../kafka/network/frame-buffers.ts'
 import { append, data, offsets, query, target } from './fakes/fetches.ts'
 import { PartitionBench } from './fakes/open-partition.ts'
@@ -71,4 +72,17 @@ test('the memory of an answer serves another one, once the first is released', a
   strictEqual(third.records.buffer, first.records.buffer)
   strictEqual(third.text, second.text)
   await bench.close()
+})
+
+test('small reads share reused memory, without overlapping', () => {
+  const buffers = new FrameBuffers({ idleBytesMax: 1 << 20, clock: new ManualClock() })
+  const respond = () => {
+    const memory = new ResponseMemory(new ByteBudget(1 << 20), new AbortController().signal, buffers)
+    const reads = Array.from({ length: 40 }, (_, index) => memory.allocate(index % 2 ? 16_500 : 600).fill(index))
+    for (const [index, read] of reads.entries()) deepStrictEqual(read, Buffer.alloc(read.length, index))
+    memory.release()
+    return reads.map(read => read.buffer)
+  }
+  const known = new Set([...respond(), ...respond(), ...respond()])
+  strictEqual(respond().filter(memory => !known.has(memory)).length, 0)
 })

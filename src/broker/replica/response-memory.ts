@@ -6,14 +6,17 @@ import { EMPTY_BYTES } from '../../kafka/protocol/schema/reader.ts'
 /** Call with the bytes that were read. It releases the rest of the reservation. */
 export type SettleRead = (readBytes: number) => void
 
+const SHARED_BYTES_MAX = 128 * 1024
+
 export class ResponseMemory {
   readonly #budget: ByteBudget
   readonly #signal: AbortSignal
   readonly #buffers: FrameBuffers | undefined
   #held: ReleaseBytes[] = []
   #allocated: Buffer[] = []
-  /** The unused rest of the last of them. */
-  #spare = EMPTY_BYTES
+  #last = EMPTY_BYTES
+  /** Of the last buffer. */
+  #usedBytes = 0
 
   /**
    * `signal` ends the wait for memory when the client disconnects. Without `buffers`, every response allocates its own.
@@ -26,15 +29,16 @@ export class ResponseMemory {
 
   /** Memory for records, until `release`. */
   readonly allocate = (bytes: number): Buffer => {
-    if (!this.#buffers || bytes < Buffer.poolSize / 2) return Buffer.allocUnsafe(bytes)
-    if (bytes > this.#spare.length) {
-      // Small reads share a buffer, because each fresh one is expensive.
-      this.#spare = this.#buffers.take(Math.max(bytes, POOLED_BYTES_MIN))
-      this.#allocated.push(this.#spare)
+    if (!this.#buffers) return Buffer.allocUnsafe(bytes)
+    if (this.#usedBytes + bytes > this.#last.length) {
+      // Small reads share a buffer. Fresh memory for each would cause a full garbage collection every few seconds.
+      const sharedBytes = Math.min(SHARED_BYTES_MAX, Math.max(POOLED_BYTES_MIN, 2 * this.#last.length))
+      this.#last = this.#buffers.take(Math.max(bytes, sharedBytes))
+      this.#usedBytes = 0
+      this.#allocated.push(this.#last)
     }
-    const buffer = this.#spare.subarray(0, bytes)
-    this.#spare = this.#spare.subarray(bytes)
-    return buffer
+    this.#usedBytes += bytes
+    return this.#last.subarray(this.#usedBytes - bytes, this.#usedBytes)
   }
 
   /** True if a read of this size may run without a reservation. It must call `hold` in the same turn. */
@@ -63,7 +67,8 @@ export class ResponseMemory {
 
   /** The buffers are reused, so the caller must not access the records afterwards. */
   release(): void {
-    this.#spare = EMPTY_BYTES
+    this.#last = EMPTY_BYTES
+    this.#usedBytes = 0
     for (const release of this.#held.splice(0)) release()
     for (const buffer of this.#allocated.splice(0)) this.#buffers?.give(buffer)
   }

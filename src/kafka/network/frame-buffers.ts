@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '../../core/async/clock.ts'
 
 /** Smaller frames are not worth it. */
-export const POOLED_BYTES_MIN = 64 * 1024
+export const POOLED_BYTES_MIN = 16 * 1024
 /** Memory that nobody needed for so long is given back to the system. */
 const IDLE_MS = 10_000
 /** A frame may waste so much of its memory: the sizes of answers vary, and fresh memory is expensive. */

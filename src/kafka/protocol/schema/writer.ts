@@ -3,6 +3,7 @@ import { ZERO_UUID } from '../../../core/uuid.ts'
 import { EncodeError } from './codec-errors.ts'
 
 const FIRST_BYTES = 256
+const CHUNK_BYTES_MIN = 16 * 1024
 const TOTAL_BYTES_MAX = 0x7fffffff
 const STRING_BYTES_MAX = 0x7fff
 const INT64_MIN = -(2n ** 63n)
@@ -73,9 +74,13 @@ export class Writer {
   }
 
   #grow(size: number): number {
+    // Output in chunks continues in a new one, so that nothing is copied twice.
+    const isChunk = this.#position - this.#start >= 2 * this.#spliceBytesMin
+    if (isChunk) this.#closeChunk()
     const pending = this.#position - this.#start
     if (this.#chunkedBytes + pending + size > TOTAL_BYTES_MAX) throw refuse(size, 'a number of bytes that fits')
-    const bigger = Buffer.allocUnsafe(Math.max(pending + size, Math.min(this.#buffer.length * 2, TOTAL_BYTES_MAX)))
+    const wanted = isChunk ? Math.max(CHUNK_BYTES_MIN, this.#buffer.length * 1.25) : this.#buffer.length * 2
+    const bigger = Buffer.allocUnsafe(Math.max(pending + size, Math.min(Math.floor(wanted), TOTAL_BYTES_MAX)))
     this.#buffer.copy(bigger, 0, this.#start, this.#position)
     this.#buffer = bigger
     this.#view = new DataView(bigger.buffer, bigger.byteOffset, bigger.length)
