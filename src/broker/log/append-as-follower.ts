@@ -2,7 +2,7 @@
  * Puts batches of another replica behind the log end as they are, leader epochs included; PartitionLog calls it for a
  * follower, one append at a time.
  */
-import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { sharedCursor as cursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import { type Appended, checkOrder, forEachBatch, writeBatches } from './appender.ts'
 import type { LogContents } from './log-contents.ts'
 import { LogError } from './log-error.ts'
@@ -33,22 +33,21 @@ export async function appendAsFollower(
     const message = `${contents.name} ends at ${logEndOffset}, not at the expected ${options.expectedEndOffset}`
     throw new LogError('conflict', message)
   }
-  const cursor = new BatchCursor()
-  const present = batches.subarray(0, bytesUpToEpoch(batches, options.leaderEpoch, cursor))
-  const { count, baseOffset, lastOffset } = checkOrder(contents, present, cursor)
+  const present = batches.subarray(0, bytesUpToEpoch(batches, options.leaderEpoch))
+  const { count, baseOffset, lastOffset } = checkOrder(contents, present)
   if (count === 0) return { kind: 'appended', baseOffset: logEndOffset, lastOffset: logEndOffset - 1, batches: 0 }
   const write = async () => {
     // Durable before the first batch of a new epoch is in the log.
-    noteEpochs(contents, present, cursor)
+    noteEpochs(contents, present)
     await contents.epochs.save()
-    await writeBatches(contents, present, { together: false, lastOffset, cursor })
+    await writeBatches(contents, present, { together: false, lastOffset })
   }
   await (baseOffset < logEndOffset ? options.beginInside(baseOffset, write) : write())
   return { kind: 'appended', baseOffset, lastOffset, batches: count }
 }
 
 /** KAFKA-18723: such batches come from an answer that was made in another epoch than the one it was asked in. */
-function bytesUpToEpoch(batches: Buffer, leaderEpoch: number, cursor: BatchCursor): number {
+function bytesUpToEpoch(batches: Buffer, leaderEpoch: number): number {
   let at = 0
   while (at < batches.length) {
     if (cursor.moveTo(batches, at) === 'whole') {
@@ -59,9 +58,9 @@ function bytesUpToEpoch(batches: Buffer, leaderEpoch: number, cursor: BatchCurso
   return at
 }
 
-function noteEpochs({ epochs }: LogContents, batches: Buffer, cursor: BatchCursor): void {
+function noteEpochs({ epochs }: LogContents, batches: Buffer): void {
   let known = epochs.latest?.epoch ?? -1
-  forEachBatch(batches, cursor, () => {
+  forEachBatch(batches, () => {
     const { leaderEpoch, baseOffset } = cursor
     if (leaderEpoch < 0 || leaderEpoch === known) return
     epochs.assign(leaderEpoch, baseOffset)

@@ -2,7 +2,7 @@
 
 import type { MaybePromise, Pending } from '../../core/async/maybe-promise.ts'
 import { resolvedTo } from '../../core/async/maybe-promise.ts'
-import { BatchCursor } from '../../kafka/protocol/batches/batch-cursor.ts'
+import { type BatchCursor, sharedCursor as cursor } from '../../kafka/protocol/batches/batch-cursor.ts'
 import { type BatchHeader, isControl, readBatchHeader } from '../../kafka/protocol/batches/batch-header.ts'
 import { sizeAt, stampBaseOffset, stampLeaderEpoch } from '../../kafka/protocol/batches/batch-layout.ts'
 import { decodeControlRecord } from '../../kafka/protocol/batches/control-batch.ts'
@@ -45,16 +45,15 @@ export async function appendAsLeader(
   options: LeaderAppend & { origin: AppendOrigin },
 ): Promise<AppendResult> {
   checkEpoch(contents, options.leaderEpoch)
-  const cursor = new BatchCursor()
-  const count = countBatches(contents, batches, cursor)
+  const count = countBatches(contents, batches)
   const { origin, transactionVersion = 0, forwardingKey } = options
   if (origin !== 'replication') {
-    const verdict = checkProducers(contents, batches, { origin, transactionVersion, forwardingKey, cursor })
+    const verdict = checkProducers(contents, batches, { origin, transactionVersion, forwardingKey })
     if (verdict.kind !== 'ok') return verdict
   }
   const baseOffset = contents.logEndOffset
   let next = baseOffset
-  forEachBatch(batches, cursor, () => {
+  forEachBatch(batches, () => {
     const offsets = cursor.lastOffset - cursor.baseOffset + 1
     stampBaseOffset(batches, cursor.position, next)
     stampLeaderEpoch(batches, cursor.position, options.leaderEpoch)
@@ -62,7 +61,7 @@ export async function appendAsLeader(
   })
   const epochSaved = noteEpoch(contents, options.leaderEpoch, baseOffset)
   if (epochSaved) await epochSaved
-  await writeBatches(contents, batches, { together: true, lastOffset: next - 1, cursor })
+  await writeBatches(contents, batches, { together: true, lastOffset: next - 1 })
   return { kind: 'appended', baseOffset, lastOffset: next - 1, batches: count }
 }
 
@@ -89,14 +88,12 @@ export function appendMirror(
     const message = `${contents.name} ends at ${logEndOffset}, not at the expected ${options.expectedEndOffset}`
     throw new LogError('conflict', message)
   }
-  const cursor = new BatchCursor()
-  const { count, baseOffset, lastOffset } = checkOrder(contents, batches, cursor)
+  const { count, baseOffset, lastOffset } = checkOrder(contents, batches)
   if (count === 0) return { kind: 'appended', baseOffset: logEndOffset, lastOffset: logEndOffset - 1, batches: 0 }
   for (let at = 0; at < batches.length; at += sizeAt(batches, at)) stampLeaderEpoch(batches, at, options.leaderEpoch)
   const how = {
     together: false,
     lastOffset,
-    cursor,
     uncached: options.uncached,
     leaderEpoch: options.leaderEpoch,
     baseOffset,
@@ -134,11 +131,8 @@ function noteEpoch(contents: LogContents, leaderEpoch: number, startOffset: numb
   return contents.epochs.isSaved ? undefined : contents.epochs.save()
 }
 
-/**
- * Calls `visit` with the cursor at each batch. One cursor serves all walks of an append: making one costs more than a
- * walk.
- */
-export function forEachBatch(batches: Buffer, cursor: BatchCursor, visit: () => void): void {
+/** Calls `visit` with the shared cursor at each batch. */
+export function forEachBatch(batches: Buffer, visit: () => void): void {
   for (let at = 0; at < batches.length; at += cursor.sizeBytes) {
     cursor.moveTo(batches, at)
     visit()
@@ -146,7 +140,7 @@ export function forEachBatch(batches: Buffer, cursor: BatchCursor, visit: () => 
 }
 
 /** Number of batches; throws unless the bytes are whole batches to the end. */
-function countBatches(contents: LogContents, batches: Buffer, cursor: BatchCursor): number {
+function countBatches(contents: LogContents, batches: Buffer): number {
   let count = 0
   for (let at = 0; at < batches.length; at += cursor.sizeBytes, count++)
     assertWhole(contents, cursor.moveTo(batches, at), at)
@@ -162,7 +156,6 @@ function assertWhole({ name }: LogContents, state: ReturnType<BatchCursor['moveT
 export function checkOrder(
   contents: LogContents,
   batches: Buffer,
-  cursor: BatchCursor,
 ): { count: number; baseOffset: number; lastOffset: number } {
   const { logStartOffset, logEndOffset } = contents
   const isFresh = logStartOffset === logEndOffset && contents.isEmpty
@@ -191,13 +184,12 @@ function checkProducers(
     origin: 'client' | 'coordinator'
     transactionVersion: number
     forwardingKey: string | undefined
-    cursor: BatchCursor
   },
 ): ProducerVerdict {
-  const { cursor, origin, transactionVersion } = by
+  const { origin, transactionVersion } = by
   let before: BatchHeader | undefined
   let verdict: ProducerVerdict = { kind: 'ok' }
-  forEachBatch(batches, cursor, () => {
+  forEachBatch(batches, () => {
     if (verdict.kind !== 'ok' || !cursor.hasProducerId) return
     const header = readBatchHeader(batches, cursor.position)
     const sameProducer = before?.producerId === header.producerId && before.producerEpoch === header.producerEpoch
@@ -227,12 +219,10 @@ export function writeBatches(contents: LogContents, batches: Buffer, how: WriteO
 interface WriteOptions {
   readonly together: boolean
   readonly lastOffset: number
-  readonly cursor: BatchCursor
   readonly uncached?: boolean
 }
 
 async function writeAndRoll(contents: LogContents, batches: Buffer, how: WriteOptions): Promise<void> {
-  const { cursor } = how
   let start = 0
   while (start < batches.length) {
     let end = runEnd(contents, batches, start, how)
@@ -257,12 +247,7 @@ async function startSegmentFor(contents: LogContents, { baseOffset, lastOffset }
 }
 
 /** End of the batches from `start` on that the active segment takes; `start` itself if it takes none. */
-function runEnd(
-  contents: LogContents,
-  batches: Buffer,
-  start: number,
-  { together, lastOffset, cursor }: WriteOptions,
-): number {
+function runEnd(contents: LogContents, batches: Buffer, start: number, { together, lastOffset }: WriteOptions): number {
   const { config, environment } = contents
   const segmentBytes = Math.min(
     config.segmentBytes,
@@ -285,21 +270,23 @@ function runEnd(
   return end
 }
 
-function writeRun(contents: LogContents, run: Buffer, { cursor, uncached }: WriteOptions): Pending {
+function writeRun(contents: LogContents, run: Buffer, { uncached }: WriteOptions): Pending {
   const writing = contents.segments.active.write(run, uncached)
-  return writing ? writing.then(noteRun.bind(undefined, contents, run, cursor)) : noteRun(contents, run, cursor)
+  return writing ? writing.then(noteRun.bind(undefined, contents, run)) : noteRun(contents, run)
 }
 
 /** The run has just been written to the end of the active segment. */
-function noteRun(contents: LogContents, run: Buffer, cursor: BatchCursor): Pending {
+function noteRun(contents: LogContents, run: Buffer): Pending {
   const { active } = contents.segments
   const position = active.sizeBytes - run.length
+  let hasEntries = false
   for (let at = 0; at < run.length; at += cursor.sizeBytes) {
     cursor.moveTo(run, at)
-    active.noteBatch(cursor, position + at, contents.config.indexIntervalBytes)
+    const isIndexed = active.noteBatch(cursor, position + at, contents.config.indexIntervalBytes)
     const aborted = contents.producers.apply(cursor)
     if (aborted) active.indexes.transactions.append(aborted)
+    hasEntries ||= isIndexed || aborted !== undefined
   }
   if (run.length > 0) contents.logEndOffset = cursor.lastOffset + 1
-  return active.indexes.mustSpill ? active.indexes.spill() : undefined
+  return hasEntries && active.indexes.mustSpill ? active.indexes.spill() : undefined
 }

@@ -123,16 +123,18 @@ export class Segment {
     this.#sizeBytes += bytes.length
   }
 
-  /** Books one batch that lies at `position`: timestamps and, at intervals, an entry in each index. */
-  noteBatch(cursor: BatchCursor, position: number, indexIntervalBytes: number): void {
+  /** Books one batch that lies at `position`: timestamps and, at intervals, an entry in each index. True if it has added one. */
+  noteBatch(cursor: BatchCursor, position: number, indexIntervalBytes: number): boolean {
     if (position === 0) this.#firstTimestampMs = cursor.timestampMs
     this.#largest.note(cursor)
-    if (this.#unindexedBytes > indexIntervalBytes) {
+    const isIndexed = this.#unindexedBytes > indexIntervalBytes
+    if (isIndexed) {
       this.indexes.offsets.append(cursor.lastOffset, position)
       this.indexes.times.appendIfLater(this.#largest.value)
       this.#unindexedBytes = 0
     }
     this.#unindexedBytes += cursor.sizeBytes
+    return isIndexed
   }
 
   /** The largest timestamp in the segment, -1 if it is empty. */

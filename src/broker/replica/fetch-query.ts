@@ -8,7 +8,6 @@ import type { ReplayTurns } from './tail/replay-turns.ts'
 
 export interface FetchTarget {
   readonly topicId: Uuid
-  readonly topic: string
   readonly partition: number
   readonly fetchOffset: number
   /** -1 if the request omits it. */

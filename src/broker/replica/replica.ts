@@ -46,7 +46,8 @@ export abstract class Replica {
   /** Serializes the partition's writes, so that a check and the append that relies on it are one step. */
   readonly writes = new SerialQueue()
   protected readonly brokerId: number
-  readonly #waiters = new OffsetWaiters()
+  /** A mirror seldom has any. */
+  #waiters: OffsetWaiters | undefined
   readonly #watchers = new Set<PartitionWatcher>()
   #settings: TopicSettings
   #assignment: PartitionImage
@@ -147,6 +148,7 @@ export abstract class Replica {
   async reachHighWatermark(offset: number, until: { timeoutMs: number; clock: Clock }): Promise<WaitResult> {
     if (this.#gone) return 'gone'
     if (this.#highWatermark >= offset) return 'reached'
+    this.#waiters ??= new OffsetWaiters()
     return await this.#waiters.wait(offset, until)
   }
 
@@ -169,7 +171,7 @@ export abstract class Replica {
 
   /** Fetches waiting on this partition, and appends waiting for its high watermark. */
   get waiting(): number {
-    return this.#watchers.size + this.#waiters.size
+    return this.#watchers.size + (this.#waiters?.size ?? 0)
   }
 
   /** Releases waiting requests, and fails later ones with `reason`. The owner closes the log. */
@@ -177,7 +179,7 @@ export abstract class Replica {
     // Until its stack is formatted, an error keeps its callers in memory, and with them a whole metadata image.
     void reason.stack
     this.#gone ??= reason
-    this.#waiters.close()
+    this.#waiters?.close()
     this.changed()
     await this.writes.idle()
   }
@@ -194,7 +196,7 @@ export abstract class Replica {
   protected raiseHighWatermark(offset: number): boolean {
     if (offset <= this.#highWatermark) return false
     this.#highWatermark = offset
-    this.#waiters.advance(offset)
+    this.#waiters?.advance(offset)
     return true
   }
 

@@ -19,7 +19,6 @@ export async function append(bench: PartitionBench, partition: Partition, record
 
 export const target = (partition: Partition, change: Partial<FetchTarget> = {}): FetchTarget => ({
   topicId: partition.topicId,
-  topic: partition.topic,
   partition: partition.index,
   fetchOffset: 0,
   currentLeaderEpoch: -1,

@@ -25,7 +25,8 @@ export class FollowerState {
   #caughtUpMs: number
   #lastFetchMs = Number.NEGATIVE_INFINITY
   #leaderEndAtLastFetch = Number.POSITIVE_INFINITY
-  #lastSent: SentOffsets = { highWatermark: -1, logStartOffset: -1 }
+  #sentHighWatermark = -1
+  #sentLogStart = -1
 
   /** A member of the ISR gets the full lag time for its first fetch. */
   constructor(options: { readonly inSync: boolean; readonly nowMs: number }) {
@@ -54,10 +55,11 @@ export class FollowerState {
   }
 
   lacks({ highWatermark, logStartOffset }: SentOffsets): boolean {
-    return this.#lastSent.highWatermark !== highWatermark || this.#lastSent.logStartOffset !== logStartOffset
+    return this.#sentHighWatermark !== highWatermark || this.#sentLogStart !== logStartOffset
   }
 
   recordSent(offsets: SentOffsets): void {
-    this.#lastSent = offsets
+    this.#sentHighWatermark = offsets.highWatermark
+    this.#sentLogStart = offsets.logStartOffset
   }
 }

@@ -4,15 +4,11 @@
  */
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type { FetchRequest } from '../../../kafka/protocol/messages/01-fetch.ts'
+import type { FetchedPartition } from '../../replica/read-partition.ts'
 import type { SessionReader } from './awake-partitions.ts'
 import { type FetchSession, nextEpoch } from './fetch-session.ts'
 import type { SessionCache } from './session-cache.ts'
-import {
-  type PartitionResponse,
-  SessionPartition,
-  type WantedPartition,
-  wantedPartitions,
-} from './session-partition.ts'
+import { type SessionPartition, wantedPartitions } from './session-partition.ts'
 
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
@@ -20,28 +16,28 @@ export const NO_SESSION = 0
 /** From this version on topics have ids. */
 export const TOPIC_ID_VERSION = 13
 
-/** One partition with its answer. */
-export interface PartitionWithResponse {
-  readonly wanted: WantedPartition
-  readonly response: PartitionResponse
+export interface PartitionResult {
+  readonly wanted: SessionPartition
+  readonly result: FetchedPartition
+  /** The broker to which the consumer is sent, or -1. */
+  readonly readReplica: number
 }
 
-/** What becomes of the answers. */
-export interface SessionResponse {
+export interface SessionResponse<Result> {
   readonly errorCode: number
   readonly sessionId: number
-  readonly included: readonly PartitionWithResponse[]
+  readonly included: readonly Result[]
 }
 
 export interface FetchRound {
   /** Present in an incremental fetch. */
   readonly session?: FetchSession
   /** In the order in which they are read. */
-  wanted(reader: SessionReader): readonly WantedPartition[]
+  wanted(reader: SessionReader): readonly SessionPartition[]
   /** Given an answer for each wanted partition; to be called once. */
-  conclude(responses: readonly PartitionWithResponse[]): SessionResponse
+  conclude<Result extends PartitionResult>(responses: readonly Result[]): SessionResponse<Result>
   /** In place of `conclude`: nothing is told, the client is over its quota and asks again (KIP-219). */
-  postpone(): SessionResponse
+  postpone(): SessionResponse<never>
 }
 
 /** The round, or the error of the whole request. */
@@ -72,14 +68,14 @@ export function beginRound(
   return nextOfSession(session)
 }
 
-const withoutSession = (wanted: ReadonlyMap<string, WantedPartition>): FetchRound => ({
-  wanted: () => [...wanted.values()],
+const withoutSession = (wanted: readonly SessionPartition[]): FetchRound => ({
+  wanted: () => wanted,
   conclude: responses => ({ errorCode: ErrorCode.NONE, sessionId: NO_SESSION, included: responses }),
   postpone: nothingWithoutSession,
 })
 
 /** The client takes it for an answer without a session, and begins anew. */
-const nothingWithoutSession = (): SessionResponse => ({
+const nothingWithoutSession = (): SessionResponse<never> => ({
   errorCode: ErrorCode.NONE,
   sessionId: NO_SESSION,
   included: [],
@@ -87,16 +83,15 @@ const nothingWithoutSession = (): SessionResponse => ({
 
 function firstOfSession(
   cache: SessionCache,
-  wanted: ReadonlyMap<string, WantedPartition>,
+  partitions: readonly SessionPartition[],
   of: { readonly version: number; readonly fromFollower: boolean },
 ): FetchRound {
-  const partitions = Array.from(wanted.values(), one => new SessionPartition(one))
   return {
     wanted: () => partitions,
     conclude(responses) {
       const usesTopicIds = of.version >= TOPIC_ID_VERSION
       const session = cache.create({ privileged: of.fromFollower, usesTopicIds, partitions })
-      for (const [index, { response }] of responses.entries()) partitions[index]?.recordSent(response)
+      for (const { wanted, result } of responses) wanted.recordSent(result)
       return { errorCode: ErrorCode.NONE, sessionId: session?.id ?? NO_SESSION, included: responses }
     },
     postpone: nothingWithoutSession,
@@ -114,9 +109,9 @@ function nextOfSession(session: FetchSession): FetchRound {
     postpone: () => ({ errorCode: errorCode(), sessionId: session.id, included: [] }),
     conclude(responses) {
       if (errorCode() !== ErrorCode.NONE) return { errorCode: errorCode(), sessionId: session.id, included: [] }
-      const included = responses.filter(({ wanted, response }) => {
-        if (!(wanted instanceof SessionPartition && wanted.recordIfChanged(response))) return false
-        if ((response.records?.length ?? 0) > 0) session.awake.moveToEnd(wanted)
+      const included = responses.filter(({ wanted, result, readReplica }) => {
+        if (!wanted.recordIfChanged(result, readReplica)) return false
+        if (result.records.length > 0) session.awake.moveToEnd(wanted)
         return true
       })
       return { errorCode: ErrorCode.NONE, sessionId: session.id, included }

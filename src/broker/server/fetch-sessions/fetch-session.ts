@@ -55,11 +55,9 @@ export class FetchSession {
   update({ topics, forgottenTopicsData }: Pick<FetchRequest, 'topics' | 'forgottenTopicsData'>): void {
     for (const named of topics)
       for (const requested of named.partitions) {
-        const { topic, topicId } = named
-        const { partition: index } = requested
         const partition =
-          this.#partitions.get(topicKey(named))?.get(index) ??
-          this.#add(new SessionPartition({ topic, topicId, partition: index, requested }))
+          this.#partitions.get(topicKey(named))?.get(requested.partition) ??
+          this.#add(new SessionPartition(named, requested))
         partition.update(requested)
         this.awake.wake(partition)
       }

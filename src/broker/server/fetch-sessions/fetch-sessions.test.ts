@@ -10,7 +10,7 @@ import { SessionClient } from '../fakes/session-client.ts'
 import { TestNode } from '../fakes/test-node.ts'
 import { nextEpoch } from './fetch-session.ts'
 import { SessionCache } from './session-cache.ts'
-import { SessionPartition } from './session-partition.ts'
+import { type RequestedPartition, SessionPartition } from './session-partition.ts'
 
 const BATCH_BYTES = batch().length
 
@@ -130,13 +130,7 @@ test('a topic that is made anew is inconsistent for sessions by id, unknown whil
 const partitions = (count: number) =>
   Array.from(
     { length: count },
-    (_, partition) =>
-      new SessionPartition({
-        topic: 'a',
-        topicId: ZERO_UUID,
-        partition,
-        requested: { partition } as SessionPartition['requested'],
-      }),
+    (_, partition) => new SessionPartition({ topic: 'a', topicId: ZERO_UUID }, { partition } as RequestedPartition),
   )
 
 function cacheOf(slots: number) {

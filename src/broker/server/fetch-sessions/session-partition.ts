@@ -5,54 +5,48 @@
 
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import type { FetchRequest, FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
-import type { Input } from '../../../kafka/protocol/schema/message.ts'
+import type { FetchRequest } from '../../../kafka/protocol/messages/01-fetch.ts'
+import type { FetchTarget } from '../../replica/fetch-query.ts'
+import type { FetchedPartition } from '../../replica/read-partition.ts'
 
-export type PartitionResponse = Input<typeof FetchResponse>['responses'][number]['partitions'][number]
 export type RequestedPartition = FetchRequest['topics'][number]['partitions'][number]
 
-/** Topic and partition as a request names them: by name (id zero), or by id. */
-interface NamedPartition {
+/** A request names a topic by its name, with a zero id, or by its id. */
+interface NamedTopic {
   readonly topic: string
   readonly topicId: Uuid
-  readonly partition: number
 }
 
-/** One partition of a Fetch request. */
-export interface WantedPartition extends NamedPartition {
-  readonly requested: RequestedPartition
-}
-
-export const topicKey = ({ topic, topicId }: Omit<NamedPartition, 'partition'>): string =>
-  topicId === ZERO_UUID ? topic : topicId
+export const topicKey = ({ topic, topicId }: NamedTopic): string => (topicId === ZERO_UUID ? topic : topicId)
 
 /** The partitions of a request; of one named twice the last counts, in the place of the first. */
-export function wantedPartitions(request: FetchRequest): Map<string, WantedPartition> {
-  const wanted = new Map<string, WantedPartition>()
-  for (const { topic, topicId, partitions } of request.topics)
-    for (const requested of partitions) {
-      const one = { topic, topicId, partition: requested.partition, requested }
-      wanted.set(`${topicKey(one)}:${one.partition}`, one)
-    }
-  return wanted
+export function wantedPartitions(request: FetchRequest): SessionPartition[] {
+  const wanted = new Map<string, SessionPartition>()
+  for (const named of request.topics)
+    for (const requested of named.partitions)
+      wanted.set(`${topicKey(named)}:${requested.partition}`, new SessionPartition(named, requested))
+  return [...wanted.values()]
 }
 
-/** A partition of a session. Its request fields stay until a request of the session changes them. */
-export class SessionPartition implements WantedPartition {
+/** In a session, its request fields stay until a request changes them. */
+export class SessionPartition implements FetchTarget {
   readonly topic: string
   readonly topicId: Uuid
   readonly partition: number
-  requested: RequestedPartition
+  fetchOffset = -1
+  currentLeaderEpoch = -1
+  lastFetchedEpoch = -1
+  partitionBytesMax = 0
   /** Of a topic named by id: its name, once known. A topic of that name with another id is another topic. */
   topicName: string | undefined
-  #highWatermark = -1n
-  #logStartOffset = -1n
+  #highWatermark = -1
+  #logStartOffset = -1
 
-  constructor(wanted: WantedPartition) {
-    this.topic = wanted.topic
-    this.topicId = wanted.topicId
-    this.partition = wanted.partition
-    this.requested = wanted.requested
+  constructor(named: NamedTopic, requested: RequestedPartition) {
+    this.topic = named.topic
+    this.topicId = named.topicId
+    this.partition = requested.partition
+    this.update(requested)
   }
 
   /**
@@ -60,35 +54,36 @@ export class SessionPartition implements WantedPartition {
    * watermark of that response, its consumers would not receive the last records until the next write.
    */
   update(requested: RequestedPartition): void {
-    if (requested.currentLeaderEpoch !== this.requested.currentLeaderEpoch) this.#highWatermark = -1n
-    this.requested = requested
+    if (requested.currentLeaderEpoch !== this.currentLeaderEpoch) this.#highWatermark = -1
+    this.fetchOffset = Number(requested.fetchOffset)
+    this.currentLeaderEpoch = requested.currentLeaderEpoch
+    this.lastFetchedEpoch = requested.lastFetchedEpoch
+    this.partitionBytesMax = requested.partitionMaxBytes
   }
 
-  /** Remembers what a full answer told. */
-  recordSent(response: PartitionResponse): void {
-    this.#highWatermark = response.highWatermark
-    this.#logStartOffset = response.logStartOffset ?? -1n
+  recordSent({ highWatermark, logStartOffset }: FetchedPartition): void {
+    this.#highWatermark = highWatermark
+    this.#logStartOffset = logStartOffset
   }
 
   /** True if the client does not know these offsets. */
-  lacks({ highWatermark, logStartOffset = -1n }: PartitionResponse): boolean {
+  lacks({ highWatermark, logStartOffset }: FetchedPartition): boolean {
     return highWatermark !== this.#highWatermark || logStartOffset !== this.#logStartOffset
   }
 
-  /** Is there anything in the answer that the client does not know? If so it counts as told. */
-  recordIfChanged(response: PartitionResponse): boolean {
-    const logStartOffset = response.logStartOffset ?? -1n
-    const failed = response.errorCode !== ErrorCode.NONE
+  /** True if the result has anything that the client does not know. It then counts as sent. */
+  recordIfChanged(result: FetchedPartition, readReplica: number): boolean {
+    const failed = result.errorCode !== ErrorCode.NONE
     const isNews =
       failed ||
-      (response.records?.length ?? 0) > 0 ||
-      this.lacks(response) ||
-      (response.preferredReadReplica ?? -1) >= 0 ||
-      response.divergingEpoch !== undefined
+      result.records.length > 0 ||
+      this.lacks(result) ||
+      readReplica >= 0 ||
+      result.divergingEpoch !== undefined
     if (!isNews) return false
-    // After an error the partition is told again as soon as the error is gone.
-    this.#highWatermark = failed ? -1n : response.highWatermark
-    this.#logStartOffset = logStartOffset
+    this.recordSent(result)
+    // After an error, the partition is sent again as soon as the error is gone.
+    if (failed) this.#highWatermark = -1
     return true
   }
 }

@@ -13,7 +13,7 @@
  * one of them (redirected-fetch.ts).
  */
 
-import { ZERO_UUID } from '../../../core/uuid.ts'
+import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { FetchApi, type FetchRequest, type FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
 import type { Input } from '../../../kafka/protocol/schema/message.ts'
@@ -25,8 +25,8 @@ import { ResponseMemory } from '../../replica/response-memory.ts'
 import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
-import { beginRound, type PartitionWithResponse, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
-import { type PartitionResponse, SessionPartition, type WantedPartition } from '../fetch-sessions/session-partition.ts'
+import { beginRound, type PartitionResult, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
+import type { SessionPartition } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
 import { redirectedFetch } from '../redirected-fetch.ts'
 import { resolveFetched } from '../resolve-topic.ts'
@@ -61,7 +61,6 @@ export const fetch = handlerOf(FetchApi, {
     const memory = new ResponseMemory(broker.responseBudget, client.signal, broker.responseBuffers)
     progress.onResponseSent(() => memory.release())
     const deadlineMs = clock.monotonicMs() + request.maxWaitMs
-    const endpoints = new Map<number, NodeEndpoint>()
     const read = async (): Promise<Read[]> => {
       const reads = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
       const isRedirected = replicaId === CONSUMER_REPLICA_ID && redirect(broker, request, { reads, origin })
@@ -71,11 +70,9 @@ export const fetch = handlerOf(FetchApi, {
       const maxWaitMs = isRedirected ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
       const onWake = reads.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
       const fetched = await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
-      const about = { origin, image: broker.controller.image, endpoints }
       let index = 0
       reads.forEach(read => {
         if (read.target) read.result = fetched[index++] ?? read.result
-        read.response = responseOf(read, about)
       })
       return reads
     }
@@ -88,15 +85,14 @@ export const fetch = handlerOf(FetchApi, {
     // A request that waits for more bytes would read all its records again whenever a partition wakes.
     if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
       const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
-      responses.forEach(read => {
-        if (read.wanted instanceof SessionPartition) awake.sleepIfQuiet(read.wanted, read, parts)
-      })
+      for (const read of responses) awake.sleepIfQuiet(read.wanted, read, parts)
     }
+    const endpoints = new Map<number, NodeEndpoint>()
     return {
       throttleTimeMs: 0,
       errorCode,
       ...(version >= 7 ? { sessionId } : {}),
-      responses: byTopic(included, version),
+      responses: byTopic(included, { origin, image: broker.controller.image, endpoints }),
       nodeEndpoints: [...endpoints.values()],
     }
   },
@@ -125,30 +121,36 @@ const CONSUMER_REPLICA_ID = -1
 const DEBUGGING_REPLICA_ID = -2
 
 /** A wanted partition. `target` is absent unless it is read here, and the read then replaces the result. */
-interface Read extends PartitionWithResponse {
+interface Read extends PartitionResult {
   readonly topic: TopicImage | undefined
   target: FetchTarget | undefined
   result: FetchedPartition
-  response: PartitionResponse
-  /** The broker to which the consumer is sent, or -1. */
   readReplica: number
 }
 
-const UNREAD = refusedFetch(ErrorCode.UNKNOWN_SERVER_ERROR)
-const NO_RESPONSE: PartitionResponse = {
-  partitionIndex: -1,
-  errorCode: UNREAD.errorCode,
-  highWatermark: -1n,
-  abortedTransactions: null,
-  records: EMPTY,
+type PartitionResponse = Input<typeof FetchResponse>['responses'][number]['partitions'][number]
+
+interface ResponseContext {
+  readonly origin: RequestOrigin
+  /** The newest image, so that a client that has waited learns of a new leader. */
+  readonly image: MetadataImage
+  readonly endpoints: Map<number, NodeEndpoint>
 }
 
-const readOf = (wanted: WantedPartition, result: FetchedPartition, topic?: TopicImage, target?: FetchTarget): Read => ({
+const UNREAD = refusedFetch(ErrorCode.UNKNOWN_SERVER_ERROR)
+
+const isRedirect = ({ topic, target }: Read): boolean => topic !== undefined && !target
+
+const readOf = (
+  wanted: SessionPartition,
+  result: FetchedPartition,
+  topic?: TopicImage,
+  target?: FetchTarget,
+): Read => ({
   wanted,
   topic,
   target,
   result,
-  response: NO_RESPONSE,
   readReplica: -1,
 })
 
@@ -166,11 +168,14 @@ function readerOf(request: FetchRequest, { image, client, version }: RequestOrig
 
 /** False if only a partition that has woken has ended the wait, so that the request can read it and wait on. */
 function isDue(reads: readonly Read[], { minBytes }: FetchRequest, reader: SessionReader): boolean {
-  const isUrgent = ({ wanted, response, target, result, topic }: Read): boolean =>
-    (topic !== undefined && !target) ||
+  const isUrgent = ({ wanted, target, result }: Read): boolean =>
     (target !== undefined && (result.errorCode !== ErrorCode.NONE || result.divergingEpoch !== undefined)) ||
-    (reader.replicaId >= 0 && wanted instanceof SessionPartition && wanted.lacks(response))
-  return reads.reduce((sum, { result }) => sum + result.records.length, 0) >= minBytes || reads.some(isUrgent)
+    (reader.replicaId >= 0 && wanted.lacks(result))
+  return (
+    reads.reduce((sum, { result }) => sum + result.records.length, 0) >= minBytes ||
+    reads.some(isRedirect) ||
+    reads.some(isUrgent)
+  )
 }
 
 /** May the asker read the topic? undefined = a topic id that belongs to no topic. */
@@ -198,25 +203,14 @@ function readableByConsumer(broker: BrokerContext, origin: RequestOrigin): Reada
  * Partitions that the image lacks, or that the asker may not read, are answered without being looked up, and do not end
  * the wait of the others.
  */
-function resolve(image: MetadataImage, wanted: WantedPartition, readable: Readable): Read {
-  const { partition, requested } = wanted
-  const inSession = wanted instanceof SessionPartition ? wanted : undefined
-  const name =
-    wanted.topicId === ZERO_UUID ? wanted.topic : (image.topics.get(wanted.topicId)?.name ?? inSession?.topicName)
+function resolve(image: MetadataImage, wanted: SessionPartition, readable: Readable): Read {
+  const { errorCode, topic } = resolveFetched(image, wanted, wanted.topicName)
+  const isByName = wanted.topicId === ZERO_UUID
+  const name = isByName ? wanted.topic : ((topic ?? image.topics.get(wanted.topicId))?.name ?? wanted.topicName)
   if (!readable(name)) return readOf(wanted, missingPartition(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
-  const { errorCode, topic } = resolveFetched(image, wanted, inSession?.topicName)
-  if (topic && inSession) inSession.topicName = topic.name
   if (!topic) return readOf(wanted, missingPartition(errorCode))
-  const target = {
-    topicId: topic.id,
-    topic: topic.name,
-    partition,
-    fetchOffset: Number(requested.fetchOffset),
-    currentLeaderEpoch: requested.currentLeaderEpoch,
-    lastFetchedEpoch: requested.lastFetchedEpoch,
-    partitionBytesMax: requested.partitionMaxBytes,
-  }
-  return readOf(wanted, UNREAD, topic, target)
+  wanted.topicName = topic.name
+  return readOf(wanted, UNREAD, topic, isByName ? { ...wanted, topicId: topic.id } : wanted)
 }
 
 /** Marks the partitions whose consumer is sent to another broker. True if there is one. */
@@ -230,7 +224,7 @@ function redirect(
     const elsewhere = target && topic && redirectedFetch(broker, request, { target, topic, origin })
     if (elsewhere) Object.assign(read, { target: undefined, result: elsewhere.result, readReplica: elsewhere.replica })
   }
-  return reads.some(({ topic, target }) => topic && !target)
+  return reads.some(isRedirect)
 }
 
 /** One result per target, in their order. */
@@ -275,13 +269,12 @@ const missingPartition = (errorCode: number): FetchedPartition => ({
 })
 
 /** Neighbours of one topic share an entry. */
-function byTopic(
-  reported: readonly PartitionWithResponse[],
-  version: number,
-): Input<typeof FetchResponse>['responses'] {
-  const topics: { topic: string; topicId: WantedPartition['topicId']; partitions: PartitionResponse[] }[] = []
-  for (const { wanted, response } of reported) {
-    const { topic, topicId } = wanted
+function byTopic(reported: readonly Read[], context: ResponseContext): Input<typeof FetchResponse>['responses'] {
+  const { version } = context.origin
+  const topics: { topic: string; topicId: Uuid; partitions: PartitionResponse[] }[] = []
+  for (const read of reported) {
+    const response = responseOf(read, context)
+    const { topic, topicId } = read.wanted
     const last = topics.at(-1)
     const same = last && (version >= TOPIC_ID_VERSION ? last.topicId === topicId : last.topic === topic)
     if (same) last.partitions.push(response)
@@ -290,15 +283,7 @@ function byTopic(
   return topics
 }
 
-function responseOf(
-  { wanted, topic, result, readReplica }: Read,
-  of: {
-    readonly origin: RequestOrigin
-    /** The newest: who waited learns where the leader went meanwhile. */
-    readonly image: MetadataImage
-    readonly endpoints: Map<number, NodeEndpoint>
-  },
-): PartitionResponse {
+function responseOf({ wanted, topic, result, readReplica }: Read, of: ResponseContext): PartitionResponse {
   const { version } = of.origin
   const { partition } = wanted
   const highWatermark = BigInt(result.highWatermark)
