@@ -6,7 +6,6 @@ import { counted } from '../../core/counted.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
-import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import { writeStatus } from '../../link/views/write-status.ts'
 import type { HostCluster } from '../host-cluster/host-cluster.ts'
@@ -14,7 +13,7 @@ import { linkStates } from '../migration/link-states.ts'
 import type { ExportFile } from './export-file.ts'
 import type { Place } from './fenced-producer.ts'
 import { JOURNAL } from './journal.ts'
-import { batchesUpTo, offsetOf } from './log-searches.ts'
+import { hasNewerRecords } from './log-searches.ts'
 
 export interface TargetOptions {
   /** Undefined selects the topic of each export. */
@@ -114,18 +113,6 @@ async function writableTopic(
         'on it. If a write block or a write fence denies that, this cluster is not the primary of the topic',
     )
   return topic
-}
-
-/** True if a partition has a record at or above the first offset of its export, or that cannot be ruled out. */
-async function hasNewerRecords(cluster: HostCluster, files: readonly ExportFile[]): Promise<boolean> {
-  for (const { origin } of files) {
-    const from = origin.fromOffset
-    if (from < (await offsetOf(cluster, origin, 'earliest')) || from > (await offsetOf(cluster, origin, 'latest')))
-      return true
-    for await (const { header } of batchesUpTo(cluster, origin, { from, fence: undefined }))
-      if (!isControl(header)) return true
-  }
-  return false
 }
 
 function compactionWarning(name: string, { overwritesNewerValues }: TargetOptions): string {

@@ -17,6 +17,8 @@ export interface ExportFile {
     readonly topicId: string | undefined
   }
   readonly oldestTimestampMs: number | undefined
+  /** Also the aborted and undecided ones. */
+  records(): AsyncGenerator<RawRecord, undefined>
   /** In the order of their offsets. */
   committed(): AsyncIterable<RawRecord & { readonly compression: Compression; readonly isTransactional: boolean }>
 }

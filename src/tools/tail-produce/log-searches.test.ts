@@ -39,6 +39,7 @@ async function mirroredIn(log: Buffer[], { start = 0, isRecopy = true } = {}): P
     path: '',
     origin: { ...place, fromOffset: 0, clusterId: undefined, topicId: isRecopy ? 'id' : undefined },
     oldestTimestampMs: 1,
+    async *records() {},
     async *committed() {
       const bytes = Buffer.concat(EXPORTED)
       for (const header of batchesIn(bytes))

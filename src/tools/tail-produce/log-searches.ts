@@ -25,14 +25,14 @@ const isOf = (header: BatchHeader, { producerId, producerEpoch }: Producer): boo
 
 /**
  * The batches from `from` up to the marker of `fence`, after which no earlier run can write. Without a fence, they end
- * at the present end of the log.
+ * at the present end of the log. A caller that has just read that offset passes it as `end`.
  */
 export async function* batchesUpTo(
   cluster: HostCluster,
   place: Place,
-  { from, fence }: { readonly from: number; readonly fence: Producer | undefined },
+  { from, end, fence }: { readonly from: number; readonly end?: number; readonly fence: Producer | undefined },
 ): AsyncGenerator<ReadBatch> {
-  const to = await offsetOf(cluster, place, 'latest')
+  const to = end ?? (await offsetOf(cluster, place, 'latest'))
   const read = async (offset: number): Promise<Buffer> =>
     (await cluster.kafka.readBatches(place.topic, place.partition, { offset, maxBytes: FETCH_BYTES })).records
   for await (const { buffer, header } of scanBatches({ from, to, read, emptyRead: 'no-more-batches' })) {
@@ -72,6 +72,39 @@ export async function searchBatch(
   return isWhole && (fence !== undefined || next >= end) ? 'absent' : 'uncertain'
 }
 
+const isSame = (a: RawRecord, b: RawRecord): boolean =>
+  a.offset === b.offset && a.timestamp === b.timestamp && a.content.equals(b.content)
+
+/**
+ * True if, from the first offset of an export on, its partition has a record that the export lacks, or if that cannot be
+ * ruled out. An export can begin below the cut, and then shares records with the partition.
+ */
+export async function hasNewerRecords(cluster: HostCluster, files: readonly ExportFile[]): Promise<boolean> {
+  for (const file of files) {
+    const { origin } = file
+    const [from, end] = [origin.fromOffset, await offsetOf(cluster, origin, 'latest')]
+    if (from > end || from < (await offsetOf(cluster, origin, 'earliest'))) return true
+    if (!(await hasAll(file, batchesUpTo(cluster, origin, { from, end, fence: undefined })))) return true
+  }
+  return false
+}
+
+async function hasAll(file: ExportFile, batches: AsyncIterable<ReadBatch>): Promise<boolean> {
+  const exported = file.records()
+  try {
+    for await (const { buffer, header } of batches)
+      for (const record of isControl(header) ? [] : rawRecordsIn(buffer, header)) {
+        if (record.offset < file.origin.fromOffset) continue
+        let own = await exported.next()
+        while (!own.done && own.value.offset < record.offset) own = await exported.next()
+        if (own.done || !isSame(own.value, record)) return false
+      }
+    return true
+  } finally {
+    await exported.return(undefined)
+  }
+}
+
 /**
  * Resolves to a test for the offsets of the export whose records were mirrored, and are committed in the partition. An
  * export has such records if its topic is compacted, or if it begins with a transaction that the failover has aborted.
@@ -87,14 +120,15 @@ export async function mirroredOffsets(
   const uncommitted = new Set<number>()
   let common = 0
   let there: FetchedRecords | undefined
-  for await (const { offset, timestamp, content, isTransactional } of file.committed()) {
+  for await (const exported of file.committed()) {
+    const { offset, isTransactional } = exported
     if (offset >= end) break
     if (offset >= start && (!there || offset >= there.endOffset)) {
       there = await fetchRecords(cluster, place, offset)
       if (!there) break
     }
     const record = there?.byOffset.get(offset)
-    if (record && (record.timestamp !== timestamp || !record.content.equals(content))) break
+    if (record && !isSame(record, exported)) break
     if (record) common = offset + 1
     // Compaction removes aborted records, so a record that is gone may be one that the failover has aborted.
     if (record ? record.isHidden : isRecopy && isTransactional) uncommitted.add(offset)

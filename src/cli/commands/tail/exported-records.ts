@@ -31,6 +31,8 @@ export interface ExportedRecords {
   readonly oldestTimestampMs: number | undefined
   /** Reads the file again. */
   committed(): AsyncIterable<CommittedRecord>
+  /** Also the aborted and undecided ones. */
+  records(): AsyncGenerator<RawRecord, undefined>
 }
 
 /** Decodes the whole file, so that damage is found before a record is used. */
@@ -55,7 +57,10 @@ export async function openExport(path: string): Promise<ExportedRecords> {
         for (const record of records)
           yield { ...record, compression: compressionOf(header), isTransactional: isTransactional(header) }
   }
-  return { path, origin, abortedRecords, undecided: [...undecided.values()], oldestTimestampMs, committed }
+  async function* records(): AsyncGenerator<RawRecord, undefined> {
+    for await (const batch of dataBatches(file, origin)) yield* batch.records
+  }
+  return { path, origin, abortedRecords, undecided: [...undecided.values()], oldestTimestampMs, committed, records }
 }
 
 async function* dataBatches(
