@@ -223,6 +223,10 @@ export const RUN_NODES: readonly CommandRow[] = [
         flags: '--skip-transactions',
         text: 'leave out the records of transactions, which the application of a consistency set repeats',
       },
+      {
+        flags: '--except <id:epoch,...>',
+        text: 'with --skip-transactions, still write these transactions, which the result of a failover names',
+      },
       { flags: '--repeat-uncertain', text: 'also write records that an interrupted run may have written' },
       DRY_RUN,
     ],

@@ -6,6 +6,7 @@ import { type ExportedRecords, openExport } from '../cli/commands/tail/exported-
 import type { CommandContext } from '../cli/context.ts'
 import { Interrupted, PartlyFailed } from '../cli/failure.ts'
 import { announceDryRun, type Column, printReport, printRows, printWarnings } from '../cli/output.ts'
+import { UsageError } from '../cli/usage-error.ts'
 import { counted } from '../cli/words.ts'
 import { type Produced, produceExports } from '../tools/tail-produce/produce-exports.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
@@ -15,6 +16,7 @@ interface Options extends ClusterOptions {
   readonly overwriteNewerValues?: boolean
   readonly repeatUncertain?: boolean
   readonly skipTransactions?: boolean
+  readonly except?: string
   readonly dryRun?: boolean
 }
 
@@ -34,6 +36,7 @@ const COLUMNS: readonly Column<Row>[] = [
 
 export const produceTails: CommandAction<Options> = async (context, args, options) => {
   const { topic, dryRun = false, overwriteNewerValues = false, repeatUncertain = false } = options
+  const except = parseExcept(options)
   const paths = (await Promise.all(args.map(filesOfOneExport))).flat()
   const files: ExportedRecords[] = []
   for (const path of new Map(paths.map(given => [resolve(given), given])).values()) files.push(await openExport(path))
@@ -45,6 +48,7 @@ export const produceTails: CommandAction<Options> = async (context, args, option
     overwritesNewerValues: overwriteNewerValues,
     repeatsUncertain: repeatUncertain,
     skipsTransactions: options.skipTransactions,
+    except,
   }
   const { results, warnings } = await withCluster(options, cluster =>
     context.terminal.interruptible(signal =>
@@ -60,6 +64,14 @@ export const produceTails: CommandAction<Options> = async (context, args, option
     throw new PartlyFailed(
       `${counted(uncertain, 'record')} may be missing. Use --repeat-uncertain if duplicates are acceptable`,
     )
+}
+
+function parseExcept({ except, skipTransactions }: Options): ReadonlySet<string> {
+  if (except === undefined) return new Set()
+  if (!skipTransactions) throw new UsageError('--except needs --skip-transactions')
+  if (!/^\d+:\d+(,\d+:\d+)*$/.test(except))
+    throw new UsageError('--except takes producer ids with their epochs, such as 1004:17,1004:18')
+  return new Set(except.split(','))
 }
 
 function print(context: CommandContext, rows: readonly Row[], report: { dryRun: boolean; warnings: string[] }): void {

@@ -273,7 +273,7 @@ test('a failover names every export, and prints one unbroken command for the inp
     ]
     return {
       ...row,
-      consistency: { ...consistency, exports: { paths, unknownNodes: [1003], canWriteBack } },
+      consistency: { ...consistency, exports: { paths, unknownNodes: [1003], canWriteBack, transactions: [] } },
     }
   })
   const report = ['mirror', 'failover-report', '--link', 'west']
@@ -286,4 +286,18 @@ test('a failover names every export, and prints one unbroken command for the inp
     match(text, /exports of node 1003 are unknown.* copy them from nodes 1001, 1002/)
     if (args.includes('--details')) match(text, /bank-repartition-2030.* node 1002 has exported \/my exports\/orders/)
   }
+})
+
+test('the command also restores the transactions that the cut lacks', async () => {
+  const engine = engineWith(String, [])
+  const { consistency, ...row } = rowAtCut('receipts', 'bank', 4)
+  ok(consistency?.exportDirectory)
+  const paths = [consistency.exportDirectory, '/former.log'].map(path => ({ nodeId: 1001, path }))
+  const exports = { paths, unknownNodes: [], canWriteBack: false, transactions: ['30:4', '30:5'] }
+  engine.rows = [{ ...row, consistency: { ...consistency, exports } }]
+  const { out } = await lockstep(engine, FAILOVER, undefined, 80)
+  match(out.replace(/\s+/g, ' '), /lacks 2 committed transactions that no application repeats/)
+  deepStrictEqual(out.match(/lockstep tail produce.*/g), [
+    `lockstep tail produce ${consistency.exportDirectory} --skip-transactions --except 30:4,30:5 --bootstrap-server HOST:PORT`,
+  ])
 })

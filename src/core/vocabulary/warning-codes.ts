@@ -175,6 +175,11 @@ const rows = {
     drill: 'WARNING',
     meaning: 'The failover has exported and dropped the records beyond a consistent cut.',
   },
+  WRITE_BACK_REQUIRED: {
+    scope: 'set',
+    drill: 'WARNING',
+    meaning: "A consistent cut lacks transactions that its groups' offsets may rely on. Run the printed command.",
+  },
   OPEN_TRANSACTIONS: {
     scope: 'topic',
     drill: 'WARNING',

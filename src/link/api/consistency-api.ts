@@ -33,8 +33,10 @@ export interface CutExports {
   readonly paths: readonly { readonly nodeId: number | undefined; readonly path: string }[]
   /** The nodes whose exports are unknown. */
   readonly unknownNodes: readonly number[]
-  /** True if the exports have only inputs of the set, which `lockstep tail produce` writes back exactly once. */
+  /** True if the exports have records without a transaction, which `lockstep tail produce` writes back exactly once. */
   readonly canWriteBack: boolean
+  /** The set's transactions that must be written back, if this topic has one of them. Each is `producerId:epoch`. */
+  readonly transactions: readonly string[]
 }
 
 /** How a failover has ended one topic of a consistency set, or how it would. */

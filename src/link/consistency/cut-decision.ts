@@ -3,7 +3,7 @@ import { mapAll } from '../../core/async/bounded-work.ts'
 import { sleep } from '../../core/async/clock.ts'
 import type { ReadableLog } from '../ports/index.ts'
 import { cutOfMirror, topicInCut } from '../state/cut-visibility.ts'
-import type { CutRecord } from '../state/records/cut-record.ts'
+import type { CutRecord, OffsetRange } from '../state/records/cut-record.ts'
 import type { PlannedSet } from '../state/records/failover-record.ts'
 import { phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -119,6 +119,8 @@ export interface LogAtCut {
   readonly partition: number
   readonly log: ReadableLog
   readonly end: number
+  /** Undefined once the records beyond the cut are exported. */
+  readonly writeBack: OffsetRange | undefined
 }
 
 /** Resolves to the reason if a log of the mirror cannot end at the cut. */
@@ -135,14 +137,19 @@ export async function openAtCut(
     partition,
     log: await destination.openLog(topicId, partition),
     end: ends[partition]?.end ?? 0,
+    writeBack: record.cutEnding?.exportedRecords === undefined ? ends[partition]?.writeBack : undefined,
   }))
   // During a dry run, the cut goes on advancing.
   const newest = boundsIn(desired.cut(cut.linkId, cut.set) ?? cut)
-  const damages = logs.map(({ partition, log, end }) => {
+  const damages = logs.map(({ partition, log, end, writeBack }) => {
     const { logStartOffset, logEndOffset, visibleEnd = logEndOffset } = log.state()
     const { end: newestEnd, neededFrom } = newest(topicId, partition)
     const shown = visibleEnd <= newestEnd ? Math.min(visibleEnd, end) : visibleEnd
-    return damageOf(record, { partition, logStartOffset, logEndOffset, visibleEnd: shown }, { end, neededFrom })
+    return damageOf(
+      record,
+      { partition, logStartOffset, logEndOffset, visibleEnd: shown },
+      { end, neededFrom, writeBack },
+    )
   })
   return damages.find(Boolean) ?? logs
 }

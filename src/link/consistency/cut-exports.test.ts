@@ -62,8 +62,13 @@ test('the files of former leaders are named, and a node that does not respond is
     { nodeId: 1, path: 'directory' },
     { nodeId: 2, path: 'file' },
   ]
-  deepEqual(await exportsWith({}), { paths: [own, former], unknownNodes: [3, 4], canWriteBack: true })
-  deepEqual(await exportsWith({}, { fallsBack: true }), { paths: [former], unknownNodes: [3, 4], canWriteBack: false })
+  deepEqual(await exportsWith({}), { paths: [own, former], unknownNodes: [3, 4], canWriteBack: true, transactions: [] })
+  deepEqual(await exportsWith({}, { fallsBack: true }), {
+    paths: [former],
+    unknownNodes: [3, 4],
+    canWriteBack: false,
+    transactions: [],
+  })
   for (const outdated of [{ baseOffset: 5, endOffset: 10 }, { timeMs: 99 }])
     deepEqual((await exportsWith(outdated)).paths, [own])
 })

@@ -17,6 +17,7 @@ interface Ending {
   readonly logs: readonly LogAtCut[]
   /** The link coordinator's own export. */
   readonly exportDirectory: string | undefined
+  readonly transactions: CutExports['transactions']
 }
 
 /** Without `ending`, the failover has fallen back. */
@@ -45,12 +46,13 @@ export async function findExports(
     paths,
     unknownNodes: responses.flatMap(({ nodeId, files }) => (files ? [] : nodeId)),
     canWriteBack: paths.length > 0 && ending !== undefined && (await hasRecordsToWriteBack(ending, former)),
+    transactions: ending?.transactions ?? [],
   }
 }
 
 /**
  * The application repeats only its transactions. Any other record is an input, or output that a committed transaction
- * may follow. Another producer's transaction would be split, because its records below the cut are in no export.
+ * may follow. The cut names the transactions to write back, because any other one can be incomplete.
  */
 async function hasRecordsToWriteBack({ logs }: Ending, former: readonly FormerExport[]): Promise<boolean> {
   if (former.some(file => wouldRepeat(file, logs[file.partition]))) return false

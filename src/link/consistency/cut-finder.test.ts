@@ -1,4 +1,4 @@
-/** The cuts of short histories with a new producer id, or with a global table. */
+/** The cuts of short histories with a new producer id, a global table, or a second producer. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { CutFinder, type OffsetCommit } from './cut-finder.ts'
@@ -57,4 +57,20 @@ test('a cut that grows over a new producer id waits for the last transaction of 
 
 test('a cut has the record of a global table that arrived between the responses of two brokers', () => {
   deepEqual(finderOf([['plain', '', 0]], ended('commit', 'joiner', 0))([0, 2]), [1, 2])
+})
+
+const offsetsAt = (at: number): OffsetCommit => ({ group: 'job', log: 0, offset: 0, metadata: '', at })
+
+test('a cut has a transaction without offsets that may have been committed before its offsets', () => {
+  const logs = [ended('commit', 'second', 0), ended('commit', 'job', 0, offsetsAt(0))]
+  deepEqual(finderOf(...logs)([0, 2]), [1, 2])
+  deepEqual(finderOf(...logs)([0, 2], [1, 2]), 'waiting')
+  deepEqual(finderOf(...logs)([0, 2], [0, 2]), [0, 2])
+})
+
+test('a transaction is not written back if it may contain the state of one that the application repeats', () => {
+  const offsets = [...ended('commit', 'job', 0, offsetsAt(0)), ...ended('commit', 'job', 1, offsetsAt(2))]
+  const find = finderOf(ended('commit', 'job', 2), offsets)
+  deepEqual(find([0, 2]), 'entangled')
+  deepEqual(find([0, 4]), [1, 4])
 })

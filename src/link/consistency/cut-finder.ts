@@ -3,6 +3,7 @@
  * an epoch identify one transaction in every partition. Pure. See docs/decisions/0019-consistent-cuts.md.
  */
 import type { BatchOutline } from '../api/node-api.ts'
+import type { OffsetRange } from '../state/records/cut-record.ts'
 
 /** A record of `__consumer_offsets` for a group and a partition of the set. */
 export interface OffsetCommit {
@@ -33,16 +34,32 @@ export interface Cut {
     readonly aborts: number
     /** A group needs the records from this offset on, although it may have deleted them at the source. */
     readonly neededFrom: number
+    /** It spans the records and markers of `writeBack`. */
+    readonly writeBack: OffsetRange | undefined
   }[]
   /** The chosen transactions that are open at the cut. */
   readonly commits: readonly { readonly producerId: string; readonly epoch: number }[]
   readonly offsets: readonly OffsetCommit[]
+  /** The whole transactions that these offsets may rely on, and that do not fit into the cut. Each is `producerId:epoch`. */
+  readonly writeBack: readonly string[]
 }
 
-/** `blocked`: a transaction that began before the finder's first floor has not ended. */
+/** The first record of a transaction in a log. */
+export interface TransactionStart {
+  readonly log: number
+  readonly offset: number
+  readonly producerId: string
+}
+
+/**
+ * `blocked`: a transaction that began before the finder's first floor has not ended. `waiting`: the cut's offsets may
+ * rely on transactions that are not known in full. `entangled`: they may rely on one that cannot be written back.
+ */
 export type CutResult =
   | { readonly kind: 'cut'; readonly cut: Cut }
-  | { readonly kind: 'blocked'; readonly log: number; readonly offset: number; readonly producerId: string }
+  | ({ readonly kind: 'blocked' } & TransactionStart)
+  | ({ readonly kind: 'waiting'; readonly transactions: readonly TransactionStart[] } & TransactionStart)
+  | { readonly kind: 'entangled'; readonly producerId: string }
   | { readonly kind: 'incomplete' }
 
 interface Producer {
@@ -77,6 +94,8 @@ class Log {
   consumed = 0
   horizon = 0
   limit = 0
+  /** A transaction that was committed before the chosen offsets has all its records below it. */
+  bound = 0
   /** In the order of their first offsets. */
   parts: Part[] = []
   /**
@@ -92,6 +111,7 @@ class Log {
 
 /** The last transaction of a producer id. Its producer continues with another id, so rule 2 cannot see what follows. */
 const LAST_EPOCH = 32_766
+const COMMITTERS_MAX = 10_000
 
 const isSettled = ({ isChosen, outcome }: Transaction): boolean => isChosen || outcome === 'abort'
 const isBelowCut = ({ marker, log, transaction }: Part): boolean => marker < log.cut && isSettled(transaction)
@@ -104,6 +124,19 @@ const isMissed = ({ transaction, first, log }: Part): boolean =>
   !transaction.isChosen &&
   !hasEnded(transaction)
 
+/** The unsettled transactions that rules 1 and 2 would choose with this one. They were committed before it. */
+function* predecessorsOf(transaction: Transaction): Generator<Transaction> {
+  for (const other of transaction.producer.byEpoch.values())
+    if (other.epoch < transaction.epoch && !isSettled(other)) yield other
+  for (const { log, end } of transaction.parts)
+    for (const { first, marker, transaction: other } of log.parts) {
+      if (first >= end) break
+      if (marker < end && !isSettled(other)) yield other
+    }
+}
+
+const exceedsBound = ({ parts }: Transaction): boolean => parts.some(({ end, log }) => end > log.bound)
+
 export class CutFinder {
   readonly #logs: readonly Log[]
   readonly #producers = new Map<string, Producer>()
@@ -112,8 +145,17 @@ export class CutFinder {
    * this floor may have committed. No cut is valid until each of them is chosen or aborted.
    */
   #barrier: readonly number[] | undefined
+  readonly #committers: Set<string>
+  /** The transactions that the source has reported as ongoing since the bounds were read. */
+  readonly #ongoing = new Set<Transaction>()
+  /** The reading that becomes the bounds, if the groups' offsets have changed since those were set. */
+  #nextBound: 'horizon' | 'limit' | undefined
+  /** True if the bounds are a third reading, so that `isMissed` has not seen all that precedes them. */
+  #isBoundLate = false
 
-  constructor(logs: number) {
+  /** The finder keeps in `committers` the producers whose last chosen transaction has committed offsets. */
+  constructor(logs: number, committers = new Set<string>()) {
+    this.#committers = committers
     this.#logs = Array.from({ length: logs }, () => new Log())
   }
 
@@ -125,6 +167,7 @@ export class CutFinder {
   /** Takes the offsets that the groups had before the first floor was read, in the order of their commits. */
   addCommitted(commits: readonly OffsetCommit[]): void {
     for (const commit of commits) this.#log(commit.log).offsets.set(commit.group, commit)
+    if (commits.length > 0) this.#nextBound ??= 'horizon'
   }
 
   /** Takes the batches of a log in order. Returns false for a producer that does not use transaction version 2. */
@@ -149,25 +192,117 @@ export class CutFinder {
   }
 
   /** The floors of successive calls must not decrease. A cut then contains the one before it. */
-  find({ floor, horizon, limit }: Readings): CutResult {
+  find(readings: Readings): CutResult {
+    const { floor } = readings
+    this.#take(readings)
     this.#barrier ??= floor
     for (const [index, log] of this.#logs.entries()) {
-      log.horizon = horizon[index] ?? 0
-      log.limit = limit[index] ?? 0
       // A global table commits no offsets, but all that a chosen transaction has read of it lies below the horizon.
       const isPlain = (log.parts[0]?.first ?? log.horizon) >= log.horizon
       log.cut = Math.max(log.cut, isPlain ? log.horizon : (floor[index] ?? 0))
     }
-    for (const { byEpoch } of this.#producers.values()) {
-      const last = byEpoch.get(LAST_EPOCH)
-      if (last && hasEnded(last)) this.#choose(last)
-    }
-    for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
+    this.#grow()
+    const last = this.#lastTransactions().filter(hasEnded)
+    for (const transaction of last) this.#choose(transaction)
+    if (last.length > 0) this.#grow()
+    // Only these transactions can have been committed after the reading of the horizon had begun.
+    if (last.length > 0 && this.#nextBound) this.#nextBound = 'limit'
+    this.#moveBounds()
     this.#forgetBelowCut()
     // Only the end of a producer id, or a consumer of uncommitted records, leads this far. A later horizon covers it.
     if (this.#logs.some(({ cut, horizon, parts }) => cut > horizon || parts.some(isMissed)))
       return { kind: 'incomplete' }
-    return this.#blocker() ?? { kind: 'cut', cut: this.#cut() }
+    return this.#blocker() ?? this.finish(readings)
+  }
+
+  /**
+   * Rule 4: an application may have waited for a transaction without offsets before it committed the chosen offsets, and
+   * would not repeat it. After the result `waiting`, call this with later readings.
+   */
+  finish(readings: Readings): CutResult {
+    this.#take(readings)
+    const awaited = this.#awaited()
+    if (awaited.size === 0) return { kind: 'cut', cut: this.#cut(awaited) }
+    const unended = this.#waitingFor(({ transaction }) => awaited.has(transaction) && !isWhole(transaction))
+    if (unended) return unended
+    // Rule 2 cannot see whether an awaited transaction follows the last one of another producer id.
+    const mayPrecede = (last: Transaction): boolean => last.parts.every(({ marker }) => marker < Infinity)
+    if (this.#isBoundLate && this.#lastTransactions().some(mayPrecede)) return { kind: 'incomplete' }
+    // The cut must not grow over further offsets, which could rely on further transactions without end.
+    for (let before = 0; before !== awaited.size; ) {
+      before = awaited.size
+      for (const each of awaited) if (predecessorsOf(each).next().done && awaited.delete(each)) this.#choose(each)
+      this.#forgetBelowCut()
+    }
+    // A transaction can contain the state of an earlier one, which would be repeated.
+    for (const each of awaited) {
+      const { producer } = each
+      const isRepeated = (other: Transaction): boolean => other.producer === producer && !awaited.has(other)
+      if (predecessorsOf(each).some(isRepeated)) return { kind: 'entangled', producerId: producer.id }
+    }
+    // An export needs every marker.
+    const unmarked = this.#waitingFor(({ transaction, marker }) => awaited.has(transaction) && marker === Infinity)
+    return unmarked ?? { kind: 'cut', cut: this.#cut(awaited) }
+  }
+
+  /** Takes a transaction that was not being committed when the result `waiting` was returned. */
+  passOngoing({ log, offset, producerId }: TransactionStart): void {
+    const part = this.#log(log).open.get(producerId)
+    if (part?.first === offset && !part.transaction.outcome) this.#ongoing.add(part.transaction)
+  }
+
+  #waitingFor(isLacking: (part: Part) => boolean): CutResult | undefined {
+    const transactions = this.#logs.flatMap(({ parts }, log) =>
+      parts
+        .filter(isLacking)
+        .map(({ first, transaction }) => ({ log, offset: first, producerId: transaction.producer.id })),
+    )
+    return transactions[0] && { kind: 'waiting', transactions, ...transactions[0] }
+  }
+
+  #take({ horizon, limit }: Readings): void {
+    for (const [index, log] of this.#logs.entries()) {
+      log.horizon = horizon[index] ?? 0
+      log.limit = limit[index] ?? 0
+    }
+  }
+
+  #grow(): void {
+    for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
+  }
+
+  #lastTransactions(): Transaction[] {
+    return [...this.#producers.values()]
+      .flatMap(({ byEpoch }) => byEpoch.get(LAST_EPOCH) ?? [])
+      .filter(({ isChosen }) => !isChosen)
+  }
+
+  #moveBounds(): void {
+    if (!this.#nextBound) return
+    for (const log of this.#logs) log.bound = log[this.#nextBound]
+    this.#isBoundLate = this.#nextBound === 'limit'
+    this.#nextBound = undefined
+    this.#ongoing.clear()
+  }
+
+  /** The unchosen transactions without offsets that may have been committed before the chosen offsets. */
+  #awaited(): Set<Transaction> {
+    const later = new Map<Transaction, boolean>()
+    const isLater = (each: Transaction): boolean => {
+      if (!later.has(each)) {
+        later.set(each, exceedsBound(each) || this.#ongoing.has(each))
+        if (!later.get(each)) later.set(each, predecessorsOf(each).some(isLater))
+      }
+      return later.get(each) === true
+    }
+    // Every cut would otherwise wait until the application's open transactions have sent their offsets.
+    const expectsOffsets = ({ producer, parts }: Transaction): boolean =>
+      this.#committers.has(producer.id) && parts.every(({ marker, log }) => marker >= log.limit)
+    const awaited = new Set<Transaction>()
+    for (const { byEpoch } of this.#producers.values())
+      for (const each of byEpoch.values())
+        if (!isSettled(each) && each.commits.length === 0 && !expectsOffsets(each) && !isLater(each)) awaited.add(each)
+    return awaited
   }
 
   #begin(log: Log, { 1: first, 2: end, 3: producerId, 4: epoch }: BatchOutline): Part {
@@ -208,6 +343,9 @@ export class CutFinder {
       const transaction = producer.byEpoch.get(producer.nextEpoch)
       if (transaction?.outcome !== 'commit' || transaction.isChosen) continue
       transaction.isChosen = true
+      if (this.#committers.size > COMMITTERS_MAX) this.#committers.clear()
+      if (transaction.commits.length > 0) this.#committers.add(producer.id)
+      else this.#committers.delete(producer.id)
       for (const { log, end } of transaction.parts) log.cut = Math.max(log.cut, end)
       for (const commit of transaction.commits) this.#apply(commit)
     }
@@ -215,6 +353,7 @@ export class CutFinder {
 
   #apply(commit: OffsetCommit): void {
     const log = this.#log(commit.log)
+    this.#nextBound ??= 'horizon'
     if (commit.at > (log.offsets.get(commit.group)?.at ?? -1)) log.offsets.set(commit.group, commit)
     // Kafka accepts a commit beyond the log end.
     log.consumed = Math.max(log.consumed, Math.min(commit.offset, log.limit))
@@ -244,11 +383,15 @@ export class CutFinder {
     return undefined
   }
 
-  #cut(): Cut {
+  #cut(writeBack: ReadonlySet<Transaction>): Cut {
     const commits = new Set<Transaction>()
     const aborted = new Set<Transaction>()
     const offsets: OffsetCommit[] = []
-    const logs = this.#logs.map(({ cut: end }) => ({ end, stableEnd: end, aborts: 0, neededFrom: Infinity }))
+    const logs = this.#logs.map(({ cut: end, parts }) => {
+      const own = parts.filter(({ transaction }) => writeBack.has(transaction))
+      const range = own[0] && { from: own[0].first, to: own.reduce((to, { marker }) => Math.max(to, marker + 1), 0) }
+      return { end, stableEnd: end, aborts: 0, neededFrom: range?.from ?? Infinity, writeBack: range }
+    })
     logs.forEach((cut, index) => {
       const log = this.#log(index)
       for (const commit of log.offsets.values()) offsets.push(commit)
@@ -267,7 +410,12 @@ export class CutFinder {
       const input = logs[log]
       if (input) input.neededFrom = Math.min(input.neededFrom, this.#log(log).offsets.get(group)?.offset ?? 0)
     }
-    return { logs, commits: [...commits].map(({ producer, epoch }) => ({ producerId: producer.id, epoch })), offsets }
+    return {
+      logs,
+      commits: [...commits].map(({ producer, epoch }) => ({ producerId: producer.id, epoch })),
+      offsets,
+      writeBack: [...writeBack].map(({ producer, epoch }) => `${producer.id}:${epoch}`),
+    }
   }
 
   #log(index: number): Log {

@@ -47,7 +47,7 @@ export function consistencyOf({ desired }: Parts, record: MirrorRecord): Failove
     exportedRecords,
     exportDirectory,
     // After a fallback, the topic may have kept the records.
-    ...(exports && { exports: { ...exports, canWriteBack: exports.canWriteBack && reason === undefined } }),
+    ...(exports && { exports: reason === undefined ? exports : { ...exports, canWriteBack: false } }),
   }
 }
 
@@ -66,7 +66,8 @@ export function finalConsistencyOf(parts: Parts, record: MirrorRecord): Failover
 
 export function cutWarnings(consistency: FailoverConsistency | undefined): Warning[] {
   if (!consistency) return []
-  const { set, reason, isUnfinished, exportedRecords, exportDirectory } = consistency
+  const { set, reason, isUnfinished, exportedRecords, exportDirectory, exports } = consistency
+  const transactions = exports?.transactions ?? []
   const fallsBack = reason !== null && !isUnfinished
   return [
     ...coded('CUT_UNFINISHED', isUnfinished && `The consistency set "${set}" is not ready: ${reason}.`),
@@ -76,6 +77,11 @@ export function cutWarnings(consistency: FailoverConsistency | undefined): Warni
       exportDirectory !== null &&
         `The link coordinator has exported ${counted(exportedRecords ?? 0, 'record')} beyond the cut to ${exportDirectory}.` +
           (fallsBack ? ' Check whether the topic has kept them before you write them back.' : ''),
+    ),
+    ...coded(
+      'WRITE_BACK_REQUIRED',
+      transactions.length > 0 &&
+        `The cut of the set "${set}" lacks committed transactions that no application repeats: ${listed(transactions)}. They are lost unless you write them back.`,
     ),
   ]
 }

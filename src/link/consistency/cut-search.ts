@@ -5,12 +5,14 @@
 
 import { mapAll } from '../../core/async/bounded-work.ts'
 import type { Clock } from '../../core/async/clock.ts'
+import { withDeadline } from '../../core/async/time-limit.ts'
 import { counted } from '../../core/counted.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import type { CutRecord } from '../state/records/cut-record.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { type Cut, CutFinder } from './cut-finder.ts'
+import { findIdle, ROUND_AGE_MS_MIN } from '../tasks/recovery/idle-transactions.ts'
+import { type Cut, CutFinder, type CutResult, type TransactionStart } from './cut-finder.ts'
 import type { NewestCommits } from './newest-commits.ts'
 import { OFFSETS_TOPIC, OffsetsReader } from './offsets-reader.ts'
 import type { OutsideOutput } from './outside-output.ts'
@@ -24,6 +26,7 @@ const ROUNDS_MAX = 60
 const PENDING_MS_MAX = 2000
 /** Bounds the finder's memory. A larger backlog has no cut until the mirrors have caught up. */
 const BATCHES_MAX = 300_000
+const DESCRIBE_MS_MAX = 5000
 
 /** The index of its lists is the finder's log. */
 interface Round extends SourceReadings {
@@ -39,6 +42,7 @@ export interface SearchParts {
   readonly reader: SourceReader
   readonly newestCommits: NewestCommits
   readonly outside: OutsideOutput
+  readonly committers: Set<string>
   readonly clock: Clock
 }
 
@@ -72,11 +76,17 @@ export class CutSearch {
   #newest: Round | undefined
   #firstFloor: readonly number[] | undefined
   #wasIncomplete = false
+  /** The round whose cut waits for transactions. A newer round could always have others to wait for. */
+  #waiting: { readonly round: Round; readonly sinceMs: number; transactions: readonly TransactionStart[] } | undefined
   readonly #outside: OutsideOutput
   /** Whether the producers from before the search are known. Undefined while the link has no other topic. */
   #knowsProducers: boolean | undefined
 
-  constructor(members: SetMembers, source: SourceCluster, { reader, newestCommits, outside, clock }: SearchParts) {
+  constructor(
+    members: SetMembers,
+    source: SourceCluster,
+    { reader, newestCommits, outside, committers, clock }: SearchParts,
+  ) {
     this.#outside = outside
     this.#members = members
     this.#source = source
@@ -87,7 +97,7 @@ export class CutSearch {
       record.startOffsets.map((_, partition) => ({ record, topic, partition })),
     )
     const logs = Map.groupBy(this.partitions.keys(), log => this.partitions[log]?.record.sourceTopic)
-    const finder = new CutFinder(this.partitions.length + set.groups.length)
+    const finder = new CutFinder(this.partitions.length + set.groups.length, committers)
     const firstLog = this.partitions.length
     this.#finder = finder
     this.#offsets = new OffsetsReader({
@@ -178,6 +188,29 @@ export class CutSearch {
     this.#newest = { ...readings, timeMs, starts, otherReading }
     this.#rounds = [...this.#rounds.slice(0, ROUNDS_MAX - 1), this.#newest]
     await this.#offsets.readTo(readings.ends.slice(this.partitions.length), signal)
+    // After a failure, the cut waits until the transactions have ended.
+    if (this.#waiting)
+      await withDeadline(this.#clock, DESCRIBE_MS_MAX, each => this.#passIdle(each), signal).catch(() => {})
+  }
+
+  /** Kafka acknowledges a commit before it writes the markers, so only the source knows that a transaction is ongoing. */
+  async #passIdle(signal: AbortSignal): Promise<void> {
+    const waiting = this.#waiting
+    const waitedMs = this.#clock.monotonicMs() - (waiting?.sinceMs ?? 0)
+    if (!waiting || waitedMs < ROUND_AGE_MS_MIN) return
+    const logs = [...new Set(waiting.transactions.map(({ log }) => log))]
+    await mapAll(
+      [...Map.groupBy(logs, log => this.partitions[log]?.record.sourceTopic ?? '')],
+      async ([topic, own]) => {
+        const logOf = new Map(own.map(log => [this.partitions[log]?.partition ?? 0, log]))
+        const { transactions, ageMsMin } = await findIdle(topic, [...logOf.keys()], { source: this.#source, signal })
+        // The response proves nothing about the offsets of a later cut.
+        if (this.#waiting !== waiting) return
+        for (const { partition, producerId, startOffset: offset, state } of transactions)
+          if (state !== undefined || waitedMs >= ageMsMin)
+            this.#finder.passOngoing({ log: logOf.get(partition) ?? -1, offset, producerId: String(producerId) })
+      },
+    )
   }
 
   async #readProducers(signal: AbortSignal): Promise<boolean | undefined> {
@@ -202,16 +235,44 @@ export class CutSearch {
       this.waitingFor = `the link is checking whether the set's application writes ${waitsFor}, which lags`
     const round = this.#rounds.splice(0, lagging ? this.#rounds.indexOf(lagging) : ROUNDS_MAX).at(-1)
     if (!round) return undefined
+    const earlier = this.#finishWaiting(round, previous)
+    if (this.#waiting) return undefined
     const found = this.#finder.find(round)
     this.needsReadings = found.kind === 'incomplete' && !this.#wasIncomplete
     this.#wasIncomplete = found.kind === 'incomplete'
     if (found.kind === 'cut') return this.#recordOf(found.cut, round, previous)
-    this.waitingFor =
-      found.kind === 'incomplete'
-        ? 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
-        : `a transaction of producer ${found.producerId} is open in ${this.#nameOf(found.log)} since offset ${found.offset}. ` +
-          'If this lasts, end it in its producer, or abort it with kafka-transactions'
-    return undefined
+    if (found.kind === 'waiting')
+      this.#waiting = { round, sinceMs: this.#clock.monotonicMs(), transactions: found.transactions }
+    this.waitingFor = this.#obstacleText(found)
+    return earlier
+  }
+
+  #finishWaiting(later: Round, previous: CutRecord | undefined): CutRecord | undefined {
+    if (!this.#waiting) return undefined
+    const found = this.#finder.finish(later)
+    if (found.kind === 'waiting') {
+      this.#waiting.transactions = found.transactions
+      this.waitingFor = this.#obstacleText(found)
+      return undefined
+    }
+    const { timeMs, starts } = this.#waiting.round
+    this.#waiting = undefined
+    return found.kind === 'cut' ? this.#recordOf(found.cut, { ...later, timeMs, starts }, previous) : undefined
+  }
+
+  #obstacleText(found: Exclude<CutResult, { kind: 'cut' }>): string {
+    const openText = ({ producerId, log, offset }: TransactionStart): string =>
+      `a transaction of producer ${producerId} is open in ${this.#nameOf(log)} since offset ${offset}`
+    switch (found.kind) {
+      case 'incomplete':
+        return 'a group of the set commits offsets beyond open transactions. Give its consumers isolation.level=read_committed'
+      case 'blocked':
+        return `${openText(found)}. If this lasts, end it in its producer, or abort it with kafka-transactions`
+      case 'waiting':
+        return `${openText(found)}, and the groups' commits may rely on it. If this lasts, end it, or grant the link DESCRIBE on its transactional id`
+      case 'entangled':
+        return `the groups' commits may rely on a transaction of producer ${found.producerId}, which has no offsets and fits into no cut. If this lasts, write such transactions with a producer of their own`
+    }
   }
 
   /**
@@ -241,16 +302,16 @@ export class CutSearch {
   }
 
   #recordOf(
-    { logs, commits, offsets }: Cut,
+    { logs, commits, offsets, writeBack }: Cut,
     { timeMs, starts, ends, otherReading }: Round,
     previous: CutRecord | undefined,
   ): CutRecord {
     const empty = recordOf(this.#members, 'cut')
-    const all = logs.map(({ neededFrom, stableEnd, end, aborts }, log) => {
+    const all = logs.map(({ neededFrom, ...ofLog }, log) => {
       const { topic = -1, partition = -1 } = this.partitions[log] ?? {}
       const permitted = previous?.topics[topic]?.partitions[partition]?.start ?? 0
       const start = Math.max(permitted, Math.min(starts[log] ?? 0, neededFrom))
-      return { start, stableEnd, end, aborts, sourceEpoch: this.#outlines?.[log]?.sourceLeaderEpoch ?? -1 }
+      return { ...ofLog, start, sourceEpoch: this.#outlines?.[log]?.sourceLeaderEpoch ?? -1 }
     })
     const byTopic = Map.groupBy(all, (_, log) => this.partitions[log]?.topic)
     const byGroup = Map.groupBy(offsets, ({ group }) => group)
@@ -266,6 +327,7 @@ export class CutSearch {
           return topic === undefined || partition === undefined ? [] : { topic, partition, offset, metadata }
         }),
       })),
+      writeBack,
       offsetsEnds: ends.slice(this.partitions.length),
       others: this.#outside.othersAt(this.#members.set, otherReading, {
         knowsProducers: this.#knowsProducers === true,

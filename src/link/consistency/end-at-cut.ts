@@ -65,8 +65,10 @@ export async function dropBeyondCut(parts: EndingParts, id: MirrorId): Promise<v
       baseOffset: 0,
       timeMs: cut.timeMs ?? 0,
     })
-    const exportDirectory = exportedRecords > 0 && path !== undefined ? dirname(dirname(path)) : undefined
-    const exports = await findExports(parts, record, { logs, exportDirectory })
+    const transactions = logs.some(({ writeBack }) => writeBack) ? cut.writeBack : []
+    const hasExport = exportedRecords > 0 || transactions.length > 0
+    const exportDirectory = hasExport && path !== undefined ? dirname(dirname(path)) : undefined
+    const exports = await findExports(parts, record, { logs, exportDirectory, transactions })
     await noteEnding(parts, id, cut, { exportedRecords, exportDirectory, exports })
   }
   await mapAll(beyond, ({ partition, end }) => parts.admin().handOver.dropHidden(record.topicId, partition, end))
@@ -76,12 +78,14 @@ async function exportBeyond(
   { tailExports }: EndingParts,
   { mirrorTopic: topic }: MirrorRecord,
   { timeMs = 0 }: CutRecord,
-  { partition, log, end }: LogAtCut,
+  { partition, log, end, writeBack }: LogAtCut,
 ): Promise<number> {
   if (!tailExports) throw new Error('this node cannot export the records beyond the cut')
   const records = await countRecords(log, end)
+  // The failover aborts a transaction's records below the cut, so they must be written back too.
+  const baseOffset = Math.min(end, writeBack?.from ?? end)
   // Markers alone would make an export without a record.
-  if (records > 0) await exportTail(tailExports, log, { topic, partition, baseOffset: end, timeMs })
+  if (records > 0 || writeBack) await exportTail(tailExports, log, { topic, partition, baseOffset, timeMs })
   return records
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../config/consistency-configs.ts'
 import { topicInCut } from '../state/cut-visibility.ts'
 import type { DesiredState } from '../state/desired-state.ts'
-import type { CutRecord } from '../state/records/cut-record.ts'
+import type { CutRecord, OffsetRange } from '../state/records/cut-record.ts'
 import { canBeCut } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 
@@ -71,6 +71,7 @@ export const recordOf = ({ linkId, set, mirrors }: SetMembers, phase: CutRecord[
   timeMs: undefined,
   topics: mirrors.map(({ topicId, convertedMs }) => ({ topicId, convertedMs, partitions: [] })),
   commits: [],
+  writeBack: [],
   groups: set.groups.map(group => ({ group, offsets: [] })),
   offsetsEnds: [],
   others: undefined,
@@ -86,13 +87,15 @@ export interface CutBounds {
   readonly end: number
   /** A group has yet to read the records from here on. Infinite if there is none. */
   readonly neededFrom: number
+  readonly writeBack?: OffsetRange | undefined
 }
 
 /** Returns the bounds of a partition. */
 export function boundsIn(cut: CutRecord | undefined): (topicId: Uuid, partition: number) => CutBounds {
   const all =
-    cut?.topics.map(({ partitions }) => partitions.map(({ start, end }) => ({ start, end, neededFrom: Infinity }))) ??
-    []
+    cut?.topics.map(({ partitions }) =>
+      partitions.map(({ start, end, writeBack }) => ({ start, end, writeBack, neededFrom: Infinity })),
+    ) ?? []
   for (const { topic, partition, offset } of cut?.groups.flatMap(({ offsets }) => offsets) ?? []) {
     const bounds = all[topic]?.[partition]
     if (bounds) bounds.neededFrom = Math.min(bounds.neededFrom, Math.max(offset, bounds.start))
@@ -105,11 +108,13 @@ export function boundsIn(cut: CutRecord | undefined): (topicId: Uuid, partition:
 export function damageOf(
   { mirrorTopic }: MirrorRecord,
   log: Record<'partition' | 'logStartOffset' | 'logEndOffset' | 'visibleEnd', number>,
-  { end, neededFrom }: CutBounds,
+  { end, neededFrom, writeBack }: CutBounds,
 ): string | undefined {
   const name = `${mirrorTopic}-${log.partition}`
   if (log.logEndOffset < end)
     return `the cut is torn: ${name} ends at offset ${log.logEndOffset} instead of ${end}, because a node has lost records or its leadership`
+  if (writeBack && (log.logStartOffset > writeBack.from || log.logEndOffset < writeBack.to))
+    return `the cut is torn: ${name} has lost a part of offsets ${writeBack.from} to ${writeBack.to - 1}, whose transactions the groups' commits may rely on`
   if (log.visibleEnd > end) return `${name} has shown offsets up to ${log.visibleEnd}, beyond the cut at ${end}`
   if (log.logStartOffset > neededFrom)
     return `${name} has deleted offsets ${neededFrom} to ${log.logStartOffset - 1}, which a group has yet to read. Raise the mirror's own retention`

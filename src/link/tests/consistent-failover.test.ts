@@ -21,6 +21,7 @@ import { cutStateRecord, decodeStateRecord } from '../state/records/record-codec
 async function interrupted(configs: Record<string, string> = {}): Promise<SetFixture> {
   const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '1000', ...configs })
   fixture.work(5, false)
+  await fixture.pass(2)
   for (const place of [QUIET_ORDERS, QUIET_INVOICES]) fixture.writer.write(place, 2, { id: 5, epoch: 1 })
   fixture.writer.mark(QUIET_ORDERS, 'commit', { id: 5, epoch: 2 })
   fixture.writer.write(INVOICES, 2, { id: 9, epoch: 0 })
@@ -61,7 +62,7 @@ test('a failover exports and drops the hidden records, ends the transactions, an
   const rows = await fixture.failOver()
   assertAtCut(fixture)
   const path = `exports/${cutTimeMs}`
-  const exports = { paths: [{ nodeId: undefined, path }], unknownNodes: [], canWriteBack: true }
+  const exports = { paths: [{ nodeId: undefined, path }], unknownNodes: [], canWriteBack: true, transactions: [] }
   const exported = { exportedRecords: 6, exportDirectory: path, exports }
   const consistency = { set: 'shop', isConsistent: true, reason: null, cutTimeMs, ...exported }
   deepEqual(rowOf(rows, 'orders')?.consistency, consistency)
@@ -348,12 +349,12 @@ test('the record of a cut has its offsets and commits, and survives a round trip
     [
       [
         [
-          { start: 0, stableEnd: 3, end: 5, aborts: 0, sourceEpoch: 0 },
-          { start: 0, stableEnd: 11, end: 18, aborts: 1, sourceEpoch: 0 },
+          { start: 0, stableEnd: 3, end: 5, aborts: 0, sourceEpoch: 0, writeBack: undefined },
+          { start: 0, stableEnd: 11, end: 18, aborts: 1, sourceEpoch: 0, writeBack: undefined },
         ],
         [
-          { start: 1000, stableEnd: 1006, end: 1006, aborts: 0, sourceEpoch: 0 },
-          { start: 0, stableEnd: 15, end: 15, aborts: 0, sourceEpoch: 0 },
+          { start: 1000, stableEnd: 1006, end: 1006, aborts: 0, sourceEpoch: 0, writeBack: undefined },
+          { start: 0, stableEnd: 15, end: 15, aborts: 0, sourceEpoch: 0, writeBack: undefined },
         ],
       ],
       [

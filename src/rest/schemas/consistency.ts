@@ -49,6 +49,8 @@ export const FailoverConsistencyData = Type.Object({
       unknown_nodes: Type.Array(Type.Integer()),
       /** True if the exports have records without a transaction, which `lockstep tail produce --skip-transactions` writes back exactly once. */
       can_write_back: Type.Boolean(),
+      /** The set's transactions that are lost unless `--except` writes them back, if this topic has one of them. Each is `producerId:epoch`. */
+      transactions: Type.Array(Type.String()),
     }),
   ),
 })

@@ -111,16 +111,26 @@ function formerLeadersText(topics: readonly FailoverConsistencyData[], shown: nu
 
 /** The command writes a record once even if several exports have it. */
 function writeBackOf(set: string, topics: readonly FailoverConsistencyData[]): WriteBack | undefined {
-  const inputs = topics.flatMap(({ exports }) => (exports?.can_write_back ? exports.paths : []))
+  // The link coordinator's export has the transactions whole, even if those of former leaders cannot be used.
+  const inputs = topics.flatMap(
+    ({ exports, export_directory: own }) =>
+      exports?.paths.filter(
+        ({ path }) => exports.can_write_back || (path === own && exports.transactions.length > 0),
+      ) ?? [],
+  )
   if (inputs.length === 0) return undefined
   const nodes = [...new Set(inputs.flatMap(({ node_id: id }) => id ?? []))]
   const how =
     nodes.length > 1
       ? `copy them from ${nodesText(nodes)} to the same paths on one machine, and run`
       : `run on ${nodes.length > 0 ? nodesText(nodes) : 'the node'}`
+  const transactions = [...new Set(topics.flatMap(({ exports }) => exports?.transactions ?? []))]
+  const except = transactions.length > 0 ? ` --except ${transactions.join(',')}` : ''
   return {
-    text: `To write the exported inputs of "${set}" to this cluster, ${how}:`,
-    command: `lockstep tail produce ${inputs.map(({ path }) => shellWord(path)).join(' ')} --skip-transactions --bootstrap-server HOST:PORT`,
+    text: except
+      ? `The cut of "${set}" lacks ${counted(transactions.length, 'committed transaction')} that no application repeats. To restore that data and the exported inputs, ${how}:`
+      : `To write the exported inputs of "${set}" to this cluster, ${how}:`,
+    command: `lockstep tail produce ${inputs.map(({ path }) => shellWord(path)).join(' ')} --skip-transactions${except} --bootstrap-server HOST:PORT`,
   }
 }
 

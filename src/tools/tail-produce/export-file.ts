@@ -19,14 +19,16 @@ export interface ExportFile {
   readonly oldestTimestampMs: number | undefined
   /** Also the aborted and undecided ones. */
   records(): AsyncGenerator<RawRecord, undefined>
-  /** In the order of their offsets. */
-  committed(): AsyncIterable<RawRecord & { readonly compression: Compression; readonly isTransactional: boolean }>
+  /** In the order of their offsets. A transaction is `producerId:epoch`. */
+  committed(): AsyncIterable<
+    RawRecord & { readonly compression: Compression; readonly transaction: string | undefined }
+  >
 }
 
 /** A record with its origin header. The offset is that of the export. */
 export interface OutgoingRecord extends RawRecord {
   readonly compression: Compression
-  readonly isTransactional: boolean
+  readonly transaction: string | undefined
   readonly digest: string
 }
 

@@ -34,7 +34,10 @@ function clusterWith(log: Buffer[], start = 0): HostCluster {
 /** The old primary has committed the first batch after the failover. The mirror had stopped at offset 6. */
 const EXPORTED = ['in a transaction', 'a', 'b', 'stranded'].map((value, index) => batch(2 * index, value))
 
-async function mirroredIn(log: Buffer[], { start = 0, isRecopy = true } = {}): Promise<number[]> {
+async function mirroredIn(
+  log: Buffer[],
+  { start = 0, isRecopy = true, aborted = new Set<string>() } = {},
+): Promise<number[]> {
   const file: ExportFile = {
     path: '',
     origin: { ...place, fromOffset: 0, clusterId: undefined, topicId: isRecopy ? 'id' : undefined },
@@ -44,14 +47,20 @@ async function mirroredIn(log: Buffer[], { start = 0, isRecopy = true } = {}): P
       const bytes = Buffer.concat(EXPORTED)
       for (const header of batchesIn(bytes))
         for (const record of rawRecordsIn(bytes, header))
-          yield { ...record, compression: 'none', isTransactional: header.baseOffset === 0 }
+          yield { ...record, compression: 'none', transaction: header.baseOffset === 0 ? '7:0' : undefined }
     },
   }
-  return [...Array(8).keys()].filter(await mirroredOffsets(clusterWith([...log, batch(6, 'new')], start), place, file))
+  return [...Array(8).keys()].filter(
+    await mirroredOffsets(clusterWith([...log, batch(6, 'new')], start), place, file, aborted),
+  )
 }
 
 test('the records after an aborted one are not produced a second time', async () => {
   deepEqual(await mirroredIn(EXPORTED.slice(0, 3)), [2, 3, 4, 5])
+})
+
+test('a transaction that a cut has aborted is produced even if compaction has removed it', async () => {
+  deepEqual(await mirroredIn(EXPORTED.slice(1, 3), { isRecopy: false, aborted: new Set(['7:0']) }), [2, 3, 4, 5])
 })
 
 test('an aborted record that compaction or retention has removed is still produced', async () => {

@@ -114,14 +114,17 @@ export async function mirroredOffsets(
   cluster: HostCluster,
   place: Place,
   file: ExportFile,
+  aborted?: ReadonlySet<string>,
 ): Promise<(offset: number) => boolean> {
   const [start, end] = [await offsetOf(cluster, place, 'earliest'), await offsetOf(cluster, place, 'latest')]
   const isRecopy = file.origin.topicId !== undefined
+  const mayBeAborted = (transaction: string | undefined): boolean =>
+    transaction !== undefined && (isRecopy || aborted?.has(transaction) === true)
   const uncommitted = new Set<number>()
   let common = 0
   let there: FetchedRecords | undefined
   for await (const exported of file.committed()) {
-    const { offset, isTransactional } = exported
+    const { offset, transaction } = exported
     if (offset >= end) break
     if (offset >= start && (!there || offset >= there.endOffset)) {
       there = await fetchRecords(cluster, place, offset)
@@ -131,7 +134,7 @@ export async function mirroredOffsets(
     if (record && !isSame(record, exported)) break
     if (record) common = offset + 1
     // Compaction removes aborted records, so a record that is gone may be one that the failover has aborted.
-    if (record ? record.isHidden : isRecopy && isTransactional) uncommitted.add(offset)
+    if (record ? record.isHidden : mayBeAborted(transaction)) uncommitted.add(offset)
   }
   return offset => offset < common && !uncommitted.has(offset)
 }

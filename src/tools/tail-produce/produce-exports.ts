@@ -11,6 +11,8 @@ import { mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
 export interface ProduceOptions extends TargetOptions {
   readonly dryRun: boolean
   readonly repeatsUncertain: boolean
+  /** The transactions that `skipsTransactions` does not skip. */
+  readonly except?: ReadonlySet<string>
   /** Ends the run between two batches. */
   readonly signal: AbortSignal
 }
@@ -94,7 +96,7 @@ class Run {
     }
     const results = new Map<Target, Produced>()
     for (const target of targets) {
-      this.#mirrored.set(target, await mirroredOffsets(this.#cluster, target, target.file))
+      this.#mirrored.set(target, await mirroredOffsets(this.#cluster, target, target.file, this.#options.except))
       results.set(target, await this.#pass(journal, target, async () => {}))
     }
     const unfinished = targets.filter(target => results.get(target)?.produced !== 0 || unsettled.has(nameOf(target)))
@@ -134,7 +136,7 @@ class Run {
       const states = await journal.statesOf(target, group[0]?.offset ?? 0, group.at(-1)?.offset ?? 0)
       const missing: OutgoingRecord[] = []
       for (const record of group) {
-        if (record.isTransactional && this.#options.skipsTransactions) continue
+        if (this.#skips(record)) continue
         const state = isMirrored?.(record.offset) ? 'written' : states.get(record.digest)
         if (state === undefined) missing.push(record)
         else if (state === 'written') result.present++
@@ -147,6 +149,11 @@ class Run {
       result.produced += missing.length
     }
     return result
+  }
+
+  #skips({ transaction }: OutgoingRecord): boolean {
+    const { skipsTransactions = false, except } = this.#options
+    return skipsTransactions && transaction !== undefined && !except?.has(transaction)
   }
 
   async #send(

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
 import { committedIn, Meter, POLL } from '../../support/consistency/meter.ts'
-import type { MirrorSite } from '../../support/consistency/stepped-bank.ts'
+import { type MirrorSite, SteppedBank } from '../../support/consistency/stepped-bank.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FEW_THREADS, type Source, startDriver, startSource } from '../../support/exactly-once/site.ts'
 import { startJoinedNode } from '../../support/kafka/joined-node.ts'
@@ -144,6 +144,24 @@ describe('side by side', { skip, concurrency: 4 }, () => {
 })
 
 describe('at other moments', { skip, concurrency: 4 }, () => {
+  test('a cut passes the transaction of a second producer that the source reports as ongoing', async () => {
+    const bank = await SteppedBank.open('ongoing', source.side, site, { topics: { receipts: {} } })
+    const { driver, bootstrap } = source.side
+    const second = await TransactionalProducer.open(driver, { bootstrap, transactionalId: 'receipts' })
+    await bank.catchUp()
+    await second.begin()
+    await second.send('ongoing-receipts', 0, ['open'])
+    await bank.transfer(1)
+    await eventually(() => bank.assertBooks(3), POLL)
+    // This fails if the cut has waited for the transaction's timeout.
+    await second.commit()
+    await second.close()
+    await bank.transfer(1)
+    await eventually(() => bank.assertBooks(4), POLL)
+    await bank.failOverAt(4)
+    deepEqual(await committedIn(site.side, 'ongoing-receipts'), ['open'])
+  })
+
   test('no alert is lost if the source dies while the cut still waits for their topic', async () => {
     const meter = await open('sudden')
     await meter.awaitCut()

@@ -11,6 +11,8 @@ testHistories('applications that restart at a cut count every input exactly once
     'cuts that commit an open transaction',
     'results of kind blocked',
     'results of kind incomplete',
+    'results of kind waiting',
+    'failovers with transactions to write back',
     'stored cuts',
     'consistent failovers',
     'exports',

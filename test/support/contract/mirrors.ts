@@ -62,6 +62,7 @@ export const consistency = fields(
       paths: many(fields({ node_id: orNull(whole), path: filled })),
       unknown_nodes: many(whole),
       can_write_back: flag,
+      transactions: many(filled),
     }),
   },
 )

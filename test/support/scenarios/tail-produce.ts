@@ -123,6 +123,17 @@ export function tailProduceTests(siteOf: () => TailSite): void {
     deepStrictEqual(await valuesIn('mixed'), ['b'])
   })
 
+  test('--except also writes the named transactions, and no other one of their producers', async () => {
+    await siteOf().createTopic('named')
+    const named = [batch(5, ['a'], of(7n)), batch(6, ['b'], of(8n)), marker(7, 7n, 'commit'), marker(8, 8n, 'commit')]
+    const later = [batch(9, ['c'], { ...of(7n), producerEpoch: 1 }), marker(10, 7n, 'commit'), batch(11, ['d'])]
+    const path = await exported('named', ...named, ...later)
+    match((await run(path, '--except', '7:0')).err, /needs --skip-transactions/)
+    match((await run(path, '--skip-transactions', '--except', '7')).err, /producer ids with their epochs/)
+    deepStrictEqual(await countsOf(path, '--skip-transactions', '--except', '9:1,7:0'), [[2, 0, 0]])
+    deepStrictEqual(await valuesIn('named'), ['a', 'd'])
+  })
+
   test("a set's export needs no consent for a compacted topic, unless that has newer records", async () => {
     await siteOf().createTopic('table', { 'cleanup.policy': 'compact' })
     await siteOf().write('table', ['old'])

@@ -20,7 +20,7 @@ export interface UndecidedTransaction {
   readonly records: number
 }
 
-type CommittedRecord = RawRecord & { readonly compression: Compression; readonly isTransactional: boolean }
+type CommittedRecord = RawRecord & { readonly compression: Compression; readonly transaction: string | undefined }
 
 export interface ExportedRecords {
   readonly path: string
@@ -55,13 +55,17 @@ export async function openExport(path: string): Promise<ExportedRecords> {
     for await (const { header, end, records } of dataBatches(file, origin))
       if (end === 'committed')
         for (const record of records)
-          yield { ...record, compression: compressionOf(header), isTransactional: isTransactional(header) }
+          yield { ...record, compression: compressionOf(header), transaction: transactionOf(header) }
   }
   async function* records(): AsyncGenerator<RawRecord, undefined> {
     for await (const batch of dataBatches(file, origin)) yield* batch.records
   }
   return { path, origin, abortedRecords, undecided: [...undecided.values()], oldestTimestampMs, committed, records }
 }
+
+/** With transaction version 2, this identifies a transaction in every partition. */
+const transactionOf = (header: BatchHeader): string | undefined =>
+  isTransactional(header) ? `${header.producerId}:${header.producerEpoch}` : undefined
 
 async function* dataBatches(
   file: TailFile,

@@ -14,6 +14,12 @@ import { known, long, optional, optionalInt32, optionalLong, optionalString } fr
 
 const phases = ['holding', 'cut', 'ended', 'abandoned'] as const
 
+export interface OffsetRange {
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+}
+
 export interface CutPartition extends VisibleEnd {
   /** The mirror deletes nothing from this offset on, although the source may have done so since the cut. */
   readonly start: number
@@ -21,6 +27,8 @@ export interface CutPartition extends VisibleEnd {
   readonly aborts: number
   /** The epoch of the source's leader that has these records, or -1. */
   readonly sourceEpoch: number
+  /** It spans the records and markers of the cut's `writeBack`, so the export must include it. */
+  readonly writeBack?: OffsetRange | undefined
 }
 
 export interface CutTopic {
@@ -54,6 +62,8 @@ export interface CutRecord {
   readonly topics: readonly CutTopic[]
   /** The transactions that belong to the cut, although one of their markers lies beyond it. */
   readonly commits: readonly TransactionId[]
+  /** The committed transactions outside the cut that the groups' offsets may rely on. Each is `producerId:epoch`. */
+  readonly writeBack: readonly string[]
   /** By their names at the source. */
   readonly groups: readonly { readonly group: string; readonly offsets: readonly CutOffset[] }[]
   /** The ends of the groups' partitions of `__consumer_offsets`. No mirror would notice that the source has lost them. */
@@ -100,6 +110,7 @@ export const cutEndingFields = struct({
       paths: array(struct({ nodeId: optionalInt32(), path: string() })),
       unknownNodes: list(int32),
       canWriteBack: bool(),
+      transactions: list(string, { tag: 0 }),
     }),
     { tag: 0 },
   ),
@@ -126,6 +137,7 @@ const table = message({
             end: long(),
             aborts: int32(),
             sourceEpoch: int32({ tag: 0, default: -1 }),
+            writeBack: optional(struct({ from: long(), to: long() }), { tag: 1 }),
           }),
         ),
       }),
@@ -142,6 +154,7 @@ const table = message({
       struct({ lagging: list(string), unchecked: list(string), lastSerial: long(), producers: list(string) }),
       { tag: 1 },
     ),
+    writeBack: list(string, { tag: 2 }),
   },
 })
 

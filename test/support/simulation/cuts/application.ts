@@ -74,6 +74,8 @@ export class Application {
   readonly logs: Log[]
   /** In the order of their beginning. */
   readonly transactions: Transaction[] = []
+  /** The committed ones, in the order in which their commits have returned. */
+  readonly acknowledged: Transaction[] = []
   /** What OffsetFetch returns, by group and partition. */
   readonly committed = new Map<string, Commit>()
   /** The group that reads each of the two stages' topics. */
@@ -180,6 +182,7 @@ export class Application {
   *#end(transaction: Transaction, producer: Producer): Steps {
     const outcome = this.#random() < 0.85 ? 'commit' : 'abort'
     transaction.outcome = outcome
+    if (outcome === 'commit') this.acknowledged.push(transaction)
     const commits = transaction.batches.flatMap(batch => batch.commits)
     // The commit returns before the markers are written, and Kafka Streams then deletes what it has consumed.
     for (const commit of outcome === 'commit' ? commits : []) {

@@ -185,6 +185,7 @@ export class EngineHistory {
     const problem = judge(site.application, {
       logOf: log => site.read(log, endOf(log)),
       commits: ({ id, epoch }) => cut.commits.some(is => is.producerId === BigInt(id) && is.producerEpoch === epoch),
+      writeBack: cut.writeBack,
       offsetOf: (name, log) =>
         cut.groups
           .find(({ group }) => group === name)
@@ -236,14 +237,15 @@ export class EngineHistory {
   #judgeFailover(responses: readonly AlterMirrorRow[]): void {
     const site = this.#site
     const { cluster } = site.nodes
+    const { rows } = site.engine.describeFailover('west')
     const problem = judge(site.application, {
       logOf: log => site.read(log),
       commits: () => false,
+      writeBack: rows.flatMap(({ consistency }) => consistency?.exports?.transactions ?? []),
       offsetOf: (group, { topic, partition }) =>
         cluster.groups.get(group)?.offsets.get(`${topic}/${partition}`)?.offset,
     })
     if (!this.#hasSet) return this.#count(problem ? 'wrong failovers without a set' : 'right failovers without a set')
-    const { rows } = site.engine.describeFailover('west')
     equal(rows.filter(({ consistency }) => consistency).length, TOPICS.length, 'a topic has no report of its set')
     if ([...rows, ...responses].some(({ consistency }) => consistency?.isConsistent))
       ok(problem === undefined, `the failover is reported as consistent, but ${problem}`)

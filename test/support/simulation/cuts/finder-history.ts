@@ -1,7 +1,12 @@
 /** Gives the pure CutFinder several searches over one history of the applications, and judges every cut. */
 import { ok } from 'node:assert/strict'
 import type { Random } from '../../../../src/core/async/random.ts'
-import { type Cut, CutFinder, type CutResult } from '../../../../src/link/consistency/cut-finder.ts'
+import {
+  type Cut,
+  CutFinder,
+  type CutResult,
+  type TransactionStart,
+} from '../../../../src/link/consistency/cut-finder.ts'
 import { OFFSETS_TOPIC } from '../../../../src/link/fakes/source-writer.ts'
 import { Application, type Batch, type Log } from './application.ts'
 import { judge } from './judge.ts'
@@ -11,6 +16,11 @@ const ROUNDS = 12
 /** The most successive rounds without a cut, once a search has had one. */
 const DROUGHT_MAX = 8
 
+interface Reading {
+  readonly starts: number[]
+  readonly ends: number[]
+}
+
 export class FinderHistory {
   readonly #random: Random
   readonly #count: (name: string) => void
@@ -18,7 +28,9 @@ export class FinderHistory {
   /** The end of what the finder has, for each log. */
   readonly #positions = new Map<Log, number>()
   #finder = new CutFinder(0)
-  #readings: { readonly starts: number[]; readonly ends: number[] }[] = []
+  #readings: Reading[] = []
+  /** The floor of the cut that waits for transactions. */
+  #waiting: Reading | undefined
   #last: Cut | undefined
   #drought: number | undefined
 
@@ -50,6 +62,7 @@ export class FinderHistory {
     const { logs, committed } = this.#application
     this.#finder = new CutFinder(logs.length)
     this.#readings = []
+    this.#waiting = undefined
     this.#drought = undefined
     for (const [index, log] of logs.entries()) {
       this.#pass()
@@ -73,7 +86,19 @@ export class FinderHistory {
     for (const [index, log] of logs.entries()) this.#fetch(index, log, this.#somewhere(log, reading.ends[index] ?? 0))
     const [floor, horizon, limit] = this.#readings.slice(-3)
     if (!floor || !horizon || !limit || (maySkip && this.#random() < 0.1)) return
-    this.#check(this.#finder.find({ floor: floor.ends, horizon: horizon.ends, limit: limit.ends }), floor)
+    const readings = { floor: floor.ends, horizon: horizon.ends, limit: limit.ends }
+    if (this.#waiting) this.#check(this.#finder.finish(readings), this.#waiting)
+    if (!this.#waiting) this.#check(this.#finder.find(readings), floor)
+  }
+
+  /** A cut may wait only for a transaction that has no marker below the horizon. */
+  #describe(start: TransactionStart): void {
+    const { logs } = this.#application
+    const transaction = logs[start.log]?.batchAt[start.offset]?.transaction
+    const horizon = this.#readings.at(-2)?.ends[start.log] ?? 0
+    const marker = logs[start.log]?.batches.find(is => is.transaction === transaction && is.kind !== 'data')
+    ok(transaction && (marker?.first ?? Infinity) >= horizon, 'a cut waits for a transaction that has ended')
+    if (!transaction.outcome) this.#finder.passOngoing(start)
   }
 
   #fetch(index: number, log: Log, end: number): void {
@@ -86,8 +111,13 @@ export class FinderHistory {
     this.#positions.set(log, Math.max(position, end))
   }
 
-  #check(result: CutResult, floor: { readonly starts: number[]; readonly ends: number[] }): void {
+  #check(result: CutResult, floor: Reading): void {
     this.#count(`results of kind ${result.kind}`)
+    this.#waiting = result.kind === 'waiting' ? floor : undefined
+    if (result.kind === 'waiting') {
+      for (const start of result.transactions) this.#describe(start)
+      return
+    }
     if (result.kind !== 'cut') {
       if (this.#drought === undefined) return
       ok(result.kind === 'incomplete' && ++this.#drought <= DROUGHT_MAX, `the cuts have stopped: ${result.kind}`)
@@ -108,10 +138,12 @@ export class FinderHistory {
     const problem = judge(this.#application, {
       logOf: log => failedOver.get(log) ?? { start: 0, end: 0, batches: [] },
       commits: ({ id, epoch }) => cut.commits.some(each => each.producerId === String(id) && each.epoch === epoch),
+      writeBack: cut.writeBack,
       offsetOf: (group, log) => cut.offsets.find(each => each.group === group && logs[each.log] === log)?.offset,
     })
     ok(problem === undefined, `a cut is wrong: ${problem} (${JSON.stringify(this.#application.features)})`)
     if (cut.commits.length > 0) this.#count('cuts that commit an open transaction')
+    if (cut.writeBack.length > 0) this.#count('cuts with transactions to write back')
     this.#last = cut
     this.#drought = 0
   }

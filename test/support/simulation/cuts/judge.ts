@@ -14,6 +14,8 @@ export interface FailedOver {
   /** Whether a transaction that is open at the end of a log gets a COMMIT marker. */
   commits(transaction: Producer): boolean
   offsetOf(group: string, log: Log): number | undefined
+  /** The transactions that the operator is told to write back. */
+  readonly writeBack: readonly string[]
 }
 
 /** Neither purged nor compacted, so every record of a transaction must be there. */
@@ -30,8 +32,10 @@ export function judge(application: Application, after: FailedOver): string | und
     committed.set(log, readCommitted(batches, after))
   }
   const read = (log: Log, from = 0) => valuesIn(committed.get(log) ?? [], Math.max(from, after.logOf(log).start))
+  const all = new Set([...committed.values()].flat())
   return (
-    brokenTransaction(application, new Set([...committed.values()].flat())) ??
+    brokenTransaction(application, all) ??
+    lostTransaction(application, after, all) ??
     wrongCount(application, after, read) ??
     wrongCopy(application, after, read)
   )
@@ -71,6 +75,28 @@ function brokenTransaction({ transactions }: Application, committed: ReadonlySet
     if (earlier) return `${nameOf(transaction)} is committed without ${nameOf(earlier)} of the same producer`
   }
   return undefined
+}
+
+/** A stage may have waited for any transaction of a feeder before it committed its offsets. */
+function lostTransaction(
+  application: Application,
+  after: FailedOver,
+  committed: ReadonlySet<Batch>,
+): string | undefined {
+  const { acknowledged, features } = application
+  const commitsOf = ({ batches }: Transaction): Batch['commits'] => batches.flatMap(({ commits }) => commits)
+  const isAbsent = (each: Transaction): boolean =>
+    !each.batches.some(batch => committed.has(batch)) && commitsOf(each).length === 0
+  const nameOf = ({ id, epoch }: Transaction): string => `${id}:${epoch}`
+  const surplus = after.writeBack.find(name => !acknowledged.some(each => nameOf(each) === name && isAbsent(each)))
+  if (surplus) return `the transaction ${surplus} must not be written back`
+  // A consumer of uncommitted records takes a cut forward in time.
+  if (features.peeker) return undefined
+  const last = acknowledged.findLastIndex(each =>
+    commitsOf(each).some(commit => commit.offset === after.offsetOf(commit.group, application.log(commit))),
+  )
+  const lost = acknowledged.slice(0, last + 1).find(each => isAbsent(each) && !after.writeBack.includes(nameOf(each)))
+  return lost && `the transaction ${nameOf(lost)} is lost, although it was committed before the groups' offsets`
 }
 
 type Read = (log: Log, from?: number) => string[]

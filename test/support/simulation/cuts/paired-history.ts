@@ -5,7 +5,8 @@
 import { deepEqual, ok } from 'node:assert/strict'
 import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import { SETS_KEY } from '../../../../src/link/config/consistency-configs.ts'
-import { INVOICES, ORDERS, SetFixture, withSet } from '../../../../src/link/fakes/set-fixture.ts'
+import { SecondProducer } from '../../../../src/link/fakes/second-producer.ts'
+import { INVOICES, ORDERS, QUIET_INVOICES, SetFixture, withSet } from '../../../../src/link/fakes/set-fixture.ts'
 import { offsetsPlace } from '../../../../src/link/fakes/source-writer.ts'
 
 const ALERTS = { topic: 'alerts', partition: 1 }
@@ -81,5 +82,29 @@ async function play(seed: number, hasSet: boolean) {
     isConsistent,
     isFaulty: commits.some(commit => commit.isPlain || (commit.alerts > 0 && !job.listsAlerts)),
     skipped: passed.filter(commit => commit.invoices > invoices || commit.alerts > alerts).length,
+  }
+}
+
+/** The job commits receipts with a second producer before its offsets. It also works between the link's readings. */
+export async function runSecondProducerHistory(seed: number, count: (name: string) => void): Promise<void> {
+  for (const hasSet of [false, true]) {
+    const random = seededRandom(seed)
+    const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '2000', ...(!hasSet && { [SETS_KEY]: '' }) })
+    const second = new SecondProducer(fixture, random() < 0.5 ? [QUIET_INVOICES] : [QUIET_INVOICES, INVOICES])
+    const pace = random() < 0.5 ? 0.05 : 0.9
+    fixture.source.afterListOffsets = () => {
+      for (let steps = random() * 3; steps > 0; steps--) {
+        if (random() < pace) second.mark()
+        if (second.isIdle && random() < pace) second.work()
+      }
+    }
+    for (let left = 3 + random() * 10; left > 0; left--) await fixture.pass(1)
+    fixture.source.failure = OUTAGE
+    if (random() < 0.2) await fixture.start()
+    const rows = await fixture.failOver()
+    deepEqual(second.damaged(rows), [], `the job loses receipts ${hasSet ? 'with' : 'without'} a set`)
+    if (rows.some(row => row.consistency?.exports?.transactions.length))
+      count('failovers with transactions to write back')
+    await fixture.engine.stop()
   }
 }

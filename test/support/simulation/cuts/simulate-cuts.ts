@@ -3,7 +3,7 @@ import { seededRandom } from '../../../../src/core/fakes/seeded-random.ts'
 import type { Simulator } from '../simulator.ts'
 import { EngineHistory } from './engine-history.ts'
 import { FinderHistory } from './finder-history.ts'
-import { runPairedHistory } from './paired-history.ts'
+import { runPairedHistory, runSecondProducerHistory } from './paired-history.ts'
 
 const FINDER_HISTORIES = 3
 const PAIRED_HISTORIES = 3
@@ -18,5 +18,6 @@ export const cutsSimulator: Simulator = async seed => {
   await new EngineHistory(seededRandom(seed), count).run()
   for (let history = 0; history < PAIRED_HISTORIES; history++)
     await runPairedHistory(seed * PAIRED_HISTORIES + history, count)
+  await runSecondProducerHistory(seed, count)
   return counts
 }

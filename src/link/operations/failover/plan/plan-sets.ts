@@ -1,9 +1,11 @@
 /** What a failover must know of the topics outside its consistency sets, before it stops any of them. */
 
+import { mapAll } from '../../../../core/async/bounded-work.ts'
 import { within } from '../../../../core/async/time-limit.ts'
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
+import { isTransactional } from '../../../../kafka/protocol/batches/batch-header.ts'
 import type { FailoverConsistency } from '../../../api/consistency-api.ts'
 import { linkError } from '../../../api/errors.ts'
 import { selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
@@ -12,7 +14,8 @@ import { previewSets } from '../../../consistency/cut-report.ts'
 import { LATE_MS } from '../../../consistency/link-topics.ts'
 import { unprotectedTopics } from '../../../consistency/outside-output.ts'
 import { setOfMirror } from '../../../consistency/set-members.ts'
-import { mirrorsInCut } from '../../../state/cut-visibility.ts'
+import { tailFrom } from '../../../mirror/partition/divergent-tail.ts'
+import { cutOfMirror, mirrorsInCut } from '../../../state/cut-visibility.ts'
 import type { CutRecord } from '../../../state/records/cut-record.ts'
 import type { FailoverRecord, PlannedSet } from '../../../state/records/failover-record.ts'
 import { canBeCut, hasStopped, isRunning, isStopping } from '../../../state/records/mirror-phase.ts'
@@ -39,6 +42,10 @@ export async function planSets(
   const running = runtime(linkId)?.sets
   if (running && sets.size > 0) await within(running.topics.readProducers(), clock, READ_MS).catch(() => {})
   const all = setsOf(desired.link(linkId)?.configs)
+  const ofOtherSets = desired
+    .mirrorsOf(linkId)
+    .filter(({ sourceTopic }) => [...sets].some(set => set.groups.length > 0 && !selectsTopic(set, sourceTopic)))
+  const dropping = await topicsThatDropTransactions(context, ofOtherSets)
   const planned = new Map<string | undefined, PlannedSet>()
   for (const set of sets) {
     const cut = desired.cut(linkId, set.name)
@@ -52,6 +59,7 @@ export async function planSets(
         ...new Set([
           ...unprotectedTopics(cut, all, name => recovery?.protects(name) === true),
           ...(cut ? topicsOfOlderCuts(context, cut) : []),
+          ...dropping.filter(name => !selectsTopic(set, name)),
         ]),
       ],
       unread: listed(newer.map(({ mirrorTopic }) => mirrorTopic)),
@@ -66,6 +74,35 @@ function topicsOfOlderCuts(context: DecisionParts, cut: CutRecord): string[] {
     .cutsOf(cut.linkId)
     .filter(other => other.timeMs !== undefined && cutTimeOf(context, cut) - cutTimeOf(context, other) >= LATE_MS)
     .flatMap(other => mirrorsInCut(context.desired, other).map(({ record }) => record.sourceTopic))
+}
+
+/**
+ * The topics whose cut may drop a transaction that the application of their own set does not repeat. The application of
+ * another set may have waited for it. A log that cannot be read in time counts too.
+ */
+async function topicsThatDropTransactions(
+  { desired, destination, clock, runtime }: DecisionParts,
+  mirrors: readonly MirrorRecord[],
+): Promise<string[]> {
+  const untilMs = clock.monotonicMs() + READ_MS
+  const mayDrop = async (record: MirrorRecord): Promise<boolean> => {
+    if (hasStopped(record)) return Boolean(record.cutEnding?.exportedRecords)
+    const cut = cutOfMirror(desired, record)
+    if (!cut || cut.phase === 'abandoned') return false
+    const committers = runtime(cut.linkId)?.sets.tracker(cut.set).committers
+    const isOther = ({ producerId }: { readonly producerId: bigint }): boolean => !committers?.has(String(producerId))
+    const findings = await mapAll([...record.startOffsets.keys()], async partition => {
+      const log = await destination.openLog(record.topicId, partition)
+      const { logEndOffset, visibleEnd = logEndOffset } = log.state()
+      for await (const { headers } of tailFrom(log, visibleEnd))
+        if (headers.filter(isTransactional).some(isOther) || clock.monotonicMs() > untilMs) return true
+      return log.openTransactions().some(isOther)
+    })
+    return findings.includes(true)
+  }
+  const members = mirrors.filter(record => setOfMirror(desired, record))
+  const findings = await Promise.all(members.map(record => within(mayDrop(record), clock, READ_MS).catch(() => true)))
+  return members.filter((_, index) => findings[index]).map(({ sourceTopic }) => sourceTopic)
 }
 
 /** The first set of a request that would not fail over exactly once, unless its failover was accepted before. */

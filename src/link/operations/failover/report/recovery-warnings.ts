@@ -166,8 +166,8 @@ export function outsideWarnings({ unprotected, unread }: PlannedSet, groups: rea
   return coded(
     'GROUPS_NOT_REWOUND',
     unprotected.length > 0 &&
-      `These topics outside the consistency set lack records from before its cut: ${listed(unprotected)}. ` +
-        `If the groups (${names}) write them without a transaction, their output may be missing.`,
+      `These topics outside the consistency set may lack records from before its cut: ${listed(unprotected)}. ` +
+        `If the groups (${names}) write them with a second producer, their output may be missing.`,
     unread !== '' &&
       `The link has not compared these mirrors with the cut: ${unread}. If the groups (${names}) write them, their output may be missing.`,
   )
