@@ -18,7 +18,7 @@ export interface ExportFile {
   }
   readonly oldestTimestampMs: number | undefined
   /** Also the aborted and undecided ones. */
-  records(): AsyncGenerator<RawRecord, undefined>
+  records(): AsyncGenerator<RawRecord, void>
   /** In the order of their offsets. A transaction is `producerId:epoch`. */
   committed(): AsyncIterable<
     RawRecord & { readonly compression: Compression; readonly transaction: string | undefined }

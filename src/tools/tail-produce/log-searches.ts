@@ -101,7 +101,7 @@ async function hasAll(file: ExportFile, batches: AsyncIterable<ReadBatch>): Prom
       }
     return true
   } finally {
-    await exported.return(undefined)
+    await exported.return()
   }
 }
 

@@ -144,16 +144,16 @@ export function tailProduceTests(siteOf: () => TailSite): void {
 
   // A former leader's export begins at an older cut, so the partition has its first records.
   test('the records that an export shares with a compacted topic are not newer records', async () => {
-    await siteOf().createTopic('overlap', { 'cleanup.policy': 'compact' })
-    await siteOf().write('overlap', ['a', 'b', 'c'])
+    await siteOf().createTopic('ledgers', { 'cleanup.policy': 'compact' })
+    await siteOf().write('ledgers', ['a', 'b', 'c'])
     const undecided = batch(2, ['c'], of(7n))
-    const former = await exported('overlap', batch(1, ['b']), undecided, batch(3, ['d']), batch(4, ['e']))
-    const current = await exported('overlap', batch(3, ['d']))
-    const earlier = await exported('overlap', batch(1, ['b']), batch(2, ['stale']))
+    const former = await exported('ledgers', batch(1, ['b']), undecided, batch(3, ['d']), batch(4, ['e']))
+    const current = await exported('ledgers', batch(3, ['d']))
+    const earlier = await exported('ledgers', batch(1, ['b']), batch(2, ['stale']))
     match((await run(earlier, current, '--skip-transactions')).err, /--overwrite-newer-values/)
     deepStrictEqual(await countsOf(former, '--skip-transactions', '--dry-run'), [[2, 1, 0]])
     await countsOf(former, current, '--skip-transactions')
-    deepStrictEqual(await valuesIn('overlap'), ['a', 'b', 'c', 'd', 'e'])
+    deepStrictEqual(await valuesIn('ledgers'), ['a', 'b', 'c', 'd', 'e'])
   })
 
   test('committed records arrive whole with their origin, and a second run writes nothing', async () => {

@@ -32,7 +32,7 @@ export interface ExportedRecords {
   /** Reads the file again. */
   committed(): AsyncIterable<CommittedRecord>
   /** Also the aborted and undecided ones. */
-  records(): AsyncGenerator<RawRecord, undefined>
+  records(): AsyncGenerator<RawRecord, void>
 }
 
 /** Decodes the whole file, so that damage is found before a record is used. */
@@ -57,7 +57,7 @@ export async function openExport(path: string): Promise<ExportedRecords> {
         for (const record of records)
           yield { ...record, compression: compressionOf(header), transaction: transactionOf(header) }
   }
-  async function* records(): AsyncGenerator<RawRecord, undefined> {
+  async function* records(): AsyncGenerator<RawRecord, void> {
     for await (const batch of dataBatches(file, origin)) yield* batch.records
   }
   return { path, origin, abortedRecords, undecided: [...undecided.values()], oldestTimestampMs, committed, records }
