@@ -40,7 +40,7 @@ export class BrokerSlots implements SlotOwner {
     const current = this.#slots.find(slot => slot.members.has(partition))
     // Without epochs, a move would compare the partition's last batch with the source.
     const shared = this.#demand?.isShared && (partition.comparesBatches ? current : this.#slots[0])
-    const best = shared || this.#leastUsed(current)
+    const best = shared || (current && this.isSettled(current) ? current : this.#leastUsed())
     if (current && current !== best) void this.remove(partition)
     best.enqueue(partition)
   }
@@ -75,15 +75,9 @@ export class BrokerSlots implements SlotOwner {
     return this.#demand?.paceMs(round) ?? 0
   }
 
-  #leastUsed(current: FetchSlot | undefined): FetchSlot {
-    const used = (slot: FetchSlot) => slot.members.size - (slot === current ? 1 : 0)
-    let least = this.#slots[0]
-    for (const slot of this.#slots) if (least && used(slot) < used(least)) least = slot
-    if (!least || (used(least) > 0 && this.#slots.length < this.#slotsMax)) {
-      const slot = new FetchSlot(this.brokerId, this.#context, this)
-      this.#slots.push(slot)
-      return slot
-    }
-    return current && used(current) <= used(least) + 1 ? current : least
+  /** No slot is empty, so a new one is the least used. */
+  #leastUsed(): FetchSlot {
+    if (this.#slots.length < this.#slotsMax) this.#slots.push(new FetchSlot(this.brokerId, this.#context, this))
+    return this.#slots.reduce((least, slot) => (slot.members.size < least.members.size ? slot : least))
   }
 }

@@ -73,7 +73,6 @@ export class PartitionFetch {
   readonly #slowBackoff: Backoff
   #phase: FetchPhase = 'waiting'
   readonly #stopping = new AbortController()
-  #hasFailed = false
   #calls = 0
   /** Set if `stop` waits for a call. */
   #idle: PromiseWithResolvers<void> | undefined
@@ -119,7 +118,6 @@ export class PartitionFetch {
 
   /** Counts a failure and returns the delay. `quick` starts at the retry backoff, and `slow` at the fetch backoff. */
   nextDelayMs(pace: 'quick' | 'slow'): number {
-    this.#hasFailed = true
     return (pace === 'quick' ? this.#quickBackoff : this.#slowBackoff).nextMs()
   }
 
@@ -135,8 +133,6 @@ export class PartitionFetch {
 
   /** A fetch succeeded. */
   recovered(): void {
-    if (!this.#hasFailed) return
-    this.#hasFailed = false
     this.#quickBackoff.reset()
     this.#slowBackoff.reset()
   }

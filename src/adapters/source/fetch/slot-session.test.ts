@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { type Bench, startBench } from '../fakes/fetch-bench.ts'
+import { SlotSession } from './slot-session.ts'
 
 const PARTITIONS = 12
 
@@ -229,4 +230,28 @@ test('records tell until when their partition was quiet, and claim nothing about
   busy.resolve()
   await until(() => sink.offset === 5)
   assert.equal(sink.batches.at(-1)?.unchangedAtMs, undefined)
+})
+
+test('the quiet partitions of a very large slot take turns, and none waits longer for that', async t => {
+  const { kafka, source, until } = await start(t)
+  kafka.addTopic('orders', Array(2048).fill(1))
+  const sinks = Array.from({ length: 2048 }, () => new FakeSink())
+  for (const [partition, sink] of sinks.entries()) source.fetcher.start('orders', partition, sink)
+  await until(() => sinks.every(sink => sink.calls >= 3))
+  const times = sinks.map(sink => sink.batches.map(({ receivedMs }) => receivedMs))
+  for (const turn of Map.groupBy(times, ([, , third]) => third).values()) assert.ok(turn.length <= 1024)
+  for (const [first = 0, second = 0] of times) assert.ok(second - first <= 5500)
+})
+
+test('a metadata refresh takes partitions out of their session only if a route has changed', async t => {
+  const bench = await startBench(t, { brokers: 2, metadataMaxAgeMs: 1000 })
+  const { kafka, pass, until } = bench
+  const [sink] = await atTheTail(bench)
+  const dropAll = t.mock.method(SlotSession.prototype, 'dropAll')
+  await pass(3000)
+  assert.equal(dropAll.mock.callCount(), 0)
+  // The old leader does not know of its successor, so only the metadata shows the change.
+  kafka.onFetch = () => ({ serve: true })
+  Object.assign(kafka.topics.get('orders')?.partitions[0] ?? assert.fail(), { leader: 2, leaderEpoch: 9 })
+  await until(() => sink?.batches.at(-1)?.replica === 2)
 })

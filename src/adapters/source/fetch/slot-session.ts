@@ -14,6 +14,8 @@ import type { PartitionFetch } from './partition-fetch.ts'
 
 /** The search for quiet partitions visits all of them, so it does not run in every round. */
 const SEARCH_MS = 250
+/** Partitions that start together would be due together ever after, and their sinks would delay the busy ones. */
+const STAGGER = { partitions: 256, stepMs: 500, steps: 8 }
 const NO_SESSION = 0
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
@@ -52,6 +54,8 @@ export interface PolledPartition extends RequestedPartition {
 interface Polled extends PolledPartition {
   fetchOffset: number
   sinceMs: number
+  /** How much earlier it is due for the first time. */
+  earlyMs: number
   isPolled: boolean
   /** The number of the last response that had a part for it. */
   listedIn: number
@@ -97,7 +101,17 @@ export class SlotSession {
 
   /** Every request fetches the partition at this offset, until it is dropped. */
   add({ partition, route, fetchOffset }: RequestedPartition, nowMs: number): void {
-    const polled = { partition, route, fetchOffset, sinceMs: nowMs, isPolled: true, listedIn: 0, known: undefined }
+    const earlyMs = (Math.floor(this.size / STAGGER.partitions) % STAGGER.steps) * STAGGER.stepMs
+    const polled = {
+      partition,
+      route,
+      fetchOffset,
+      sinceMs: nowMs,
+      earlyMs,
+      isPolled: true,
+      listedIn: 0,
+      known: undefined,
+    }
     this.#polled.set(partition, polled)
     this.#unconfirmed.add(polled)
     if (route.topicId === ZERO_UUID) this.#withoutTopicId++
@@ -216,7 +230,11 @@ export class SlotSession {
     this.#unconfirmed.clear()
     if (this.#searchFromMs > dueMs) return parts
     this.#searchFromMs = dueMs + SEARCH_MS
-    for (const polled of this.#polled.values()) if (polled.sinceMs <= dueMs) listUnchanged(polled)
+    for (const polled of this.#polled.values()) {
+      if (polled.sinceMs - polled.earlyMs > dueMs) continue
+      polled.earlyMs = 0
+      listUnchanged(polled)
+    }
     return parts
   }
 

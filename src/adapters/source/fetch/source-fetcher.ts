@@ -22,7 +22,7 @@ export interface SourceFetcherOptions extends Omit<SlotContext, 'outcomes' | 'de
 /** After this many consecutive failures, metadata is accepted even if its leader epochs have decreased. */
 const FAILURES_BEFORE_DISTRUST = 6
 
-/** Level-triggered: every metadata refresh routes the partitions that await it, are ready or are being fetched. */
+/** Level-triggered: every metadata refresh routes the partitions that await it, are ready or have an outdated route. */
 export class KafkaSourceFetcher implements SourceFetcher {
   readonly backfill: Backfill
   readonly trailing: TrailingFetches
@@ -143,7 +143,19 @@ export class KafkaSourceFetcher implements SourceFetcher {
     this.#awaitingMetadata.clear()
     for (const partition of waiting) this.#proceed(partition)
     for (const partition of this.#partitions.values()) if (partition.phase === 'ready') this.#proceed(partition)
-    for (const slots of [...this.#brokers.values()]) slots.reroute()
+    const outdated = new Set<BrokerSlots>()
+    for (const [partition, slots] of this.#assigned) if (!this.#isRouted(partition, slots.brokerId)) outdated.add(slots)
+    for (const slots of outdated) slots.reroute()
+  }
+
+  /** True if `#proceed` would give the partition the same route, and the same broker. */
+  #isRouted(partition: PartitionFetch, brokerId: number): boolean {
+    const { route } = partition
+    const response = this.#directory.find(partition.topic)
+    if (response?.kind !== 'present' || response.topic.topicId !== route?.topicId) return false
+    const found = partitionOf(response.topic, partition.partition)
+    const hasSameLeader = found?.leader === route.leader && found.leaderEpoch === route.leaderEpoch
+    return hasSameLeader && this.#readerOf(partition, route) === brokerId
   }
 
   /** No broker returned metadata, so the waiting partitions are reported as unreachable. */
