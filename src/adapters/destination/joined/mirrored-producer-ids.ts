@@ -36,8 +36,13 @@ export function mirroredProducerIds(options: MirroredProducerIdsOptions): () => 
         dueMs = clock.monotonicMs() + OTHER_NODES_MS
       })
     }
-    const here = [...replicas()].filter(({ topicId, topic }) => isMirror(topicId, topic))
-    return [...here.map(({ log }) => log.maxProducerId), ...elsewhere]
+    const mirrors = new Map<Uuid, boolean>()
+    const here: bigint[] = []
+    for (const { topicId, topic, log } of replicas()) {
+      if (!mirrors.has(topicId)) mirrors.set(topicId, isMirror(topicId, topic))
+      if (mirrors.get(topicId)) here.push(log.maxProducerId)
+    }
+    return here.concat(elsewhere)
   }
 }
 

@@ -166,8 +166,9 @@ export class ConfigFence {
   /** Sets the configs that depend on the intended ones. The check of the release reports a refused size limit. */
   async follow(topic: DestinationTopic, intended: Configs): Promise<void> {
     const { refused } = await this.#converge(topic, () => {
-      const isSuspended = suspensionKeys(topic).some(key => this.#suspended.get(key))
-      const wanted = this.#derived(intended, { isSuspended })
+      const wanted = this.#derived(intended, { isSuspended: false })
+      if (wanted.get(POLICY) !== 'delete' && suspensionKeys(topic).some(key => this.#suspended.get(key)))
+        wanted.set(POLICY, 'delete')
       // The source keeps the records that it accepted before its limit was lowered.
       if (Number(this.#cache.config(topic.topicId, SIZE_LIMIT)?.value) > Number(wanted.get(SIZE_LIMIT)))
         wanted.delete(SIZE_LIMIT)
