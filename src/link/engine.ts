@@ -74,7 +74,7 @@ import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
 import { LinkEvents } from './views/link-events.ts'
 import { linkView } from './views/link-view.ts'
-import { historyView, mirrorView, mirrorViews, withHealth } from './views/mirror-view.ts'
+import { activeMirrorNames, historyView, mirrorView, mirrorViews, withHealth } from './views/mirror-view.ts'
 import { writeStatus } from './views/write-status.ts'
 
 export class Engine implements api.LinkEngine {
@@ -273,6 +273,10 @@ export class Engine implements api.LinkEngine {
     options: { validateOnly: boolean } = { validateOnly: false },
   ): Promise<{ readonly warnings: readonly Warning[] }> {
     return this.#operate(context => createMirror(context, { link, request }, options))
+  }
+
+  activeMirrorNames(): string[] {
+    return this.replayed ? activeMirrorNames(this.#context) : []
   }
 
   listMirrors(filter: { link: string | undefined; status: string | undefined }): api.MirrorView[] {

@@ -43,6 +43,7 @@ import {
 } from './partition/repairs.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
 import { type VerifyContext, verifyBatches } from './partition/verify-batches.ts'
+import { isQuiet, QuietSpell } from './quiet-spell.ts'
 import { blockedReason, type TransientTopicError } from './transient-errors.ts'
 
 /** The callbacks from a partition to its topic. */
@@ -107,6 +108,7 @@ export class MirrorPartition implements FetchSink {
   readonly #options: MirrorPartitionOptions
   readonly #backoff: Backoff
   readonly #gaps: GapGuard
+  #quiet: QuietSpell | undefined
   #stopped = false
   #ended = false
   readonly #lastReports = new Map<IncidentKind, string>()
@@ -192,12 +194,14 @@ export class MirrorPartition implements FetchSink {
   }
 
   #verify(response: FetchedBatches): MaybePromise<SinkDecision> {
-    const { log, copies, ledger, metrics, gate, clock } = this.#options
+    const { log, copies, ledger, metrics, gate, compaction, inCut, clock } = this.#options
     const before = log.state()
     if (before.lostRange) return this.#returnToBrokers(response)
     // The log has changed since this fetch was sent, so the response is dropped and fetched again.
     if (response.fetchOffset !== Math.max(before.logEndOffset, this.#fetchFrom)) return 'continue'
     if (response.unchangedAtMs !== undefined) metrics.unchanged(response.unchangedAtMs)
+    if (!this.#quiet?.continuesWith(response, before, compaction()) || inCut?.()) this.#quiet = undefined
+    else if (response.receivedMs < this.#quiet.dueMs) return this.#confirm(response, before)
     const admitted = gate.admitted(response)
     if (!admitted) {
       const { retryAfterMs, reason } = gate.wait(response.records, clock.monotonicMs())
@@ -219,6 +223,17 @@ export class MirrorPartition implements FetchSink {
     const records = bytesBetween(batches.records, 0, verified.bytes)
     const arrival = { batches, context, before, verified, records, isRepaired: false }
     return this.#run(arrival, this.#admit)
+  }
+
+  /** The only steps that have work in a quiet spell. */
+  #confirm(response: FetchedBatches, state: MirrorLogState): MaybePromise<SinkDecision> {
+    const following = this.#options.log.onFollowing()
+    if (following) {
+      this.#quiet = undefined
+      return following.then(this.#verify.bind(this, response), this.#notAppended.bind(this))
+    }
+    this.#responded(response, state)
+    return 'continue'
   }
 
   /** Runs a step and those that it calls, and turns their errors into a decision. */
@@ -293,10 +308,21 @@ export class MirrorPartition implements FetchSink {
     return raising ? this.#after(raising, arrival, this.#conclude) : this.#conclude(arrival, state)
   }
 
-  #conclude({ batches, verified }: Arrival, state: MirrorLogState): MaybePromise<SinkDecision> {
+  #conclude({ batches, before, verified }: Arrival, state: MirrorLogState): MaybePromise<SinkDecision> {
     this.#backoff.reset()
     this.#responded(batches, state)
-    return verified.refusal ? this.#failed(verified.refusal) : 'continue'
+    if (verified.refusal) return this.#failed(verified.refusal)
+    if (isQuiet(batches, before) && this.#gaps.isSettled) {
+      this.#quiet ??= new QuietSpell(batches, before, this.#options.compaction())
+      this.#quiet.checked(batches.receivedMs)
+    }
+    return 'continue'
+  }
+
+  /** After an interruption, the next response passes every step. */
+  #forgetChecks(): void {
+    this.#gaps.reset()
+    this.#quiet = undefined
   }
 
   #interrupted({ batches, before }: Arrival, error: unknown): Promise<SinkDecision> {
@@ -318,7 +344,7 @@ export class MirrorPartition implements FetchSink {
       if (!lostRange) return 'continue'
       // The tail may be the last copy of records that the source has deleted.
       if (!truncate || response.logStartOffset > lostRange.to) throw new Error(loss)
-      this.#gaps.reset()
+      this.#forgetChecks()
       await truncateToBrokers({ ...this.#repairParts, truncate }, lostRange)
       this.#fetchFrom = 0
       return 'continue'
@@ -354,7 +380,7 @@ export class MirrorPartition implements FetchSink {
   async onTransientError(error: TransientFetchError): Promise<SinkDecision> {
     const { metrics } = this.#options
     if (this.#stopped) return 'stop'
-    this.#gaps.reset()
+    this.#forgetChecks()
     switch (error.kind) {
       case 'offset-out-of-range':
         return this.#outOfRange(error)
@@ -473,7 +499,7 @@ export class MirrorPartition implements FetchSink {
 
   /** Transactions that cannot be aborted can only be truncated, and that is the operator's decision. */
   async #notAppended(error: unknown): Promise<SinkDecision> {
-    this.#gaps.reset()
+    this.#forgetChecks()
     if (error instanceof FatalAppend)
       return this.#failed({ error: error.isForeignWrite ? 'FOREIGN_WRITE' : 'UNKNOWN', reason: error.message })
     if (!(error instanceof NoRoomForMarkers)) return this.#delayed(error)
@@ -510,7 +536,7 @@ export class MirrorPartition implements FetchSink {
   /** Handles a source that has lost mirrored records, or has different ones at their offsets. */
   async #truncated(divergence: string): Promise<SinkDecision> {
     const { logger, metrics } = this.#options
-    this.#gaps.reset()
+    this.#forgetChecks()
     const reason = `the source was truncated: ${divergence}`
     const truncation = this.#truncation
     if (!truncation) return this.#failedByTruncation(reason)

@@ -358,12 +358,16 @@ export function autoCreateParts(
 }
 
 function activityRound({ destination, nodes }: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
-  const highWatermarkOf = ({ mirrorTopic, topicId }: MirrorRecord, partition: number) =>
-    destination.leads(topicId, partition)
-      ? link.mirror(mirrorTopic)?.metrics[partition]?.lag.highWatermark
-      : (nodes.reports.of(topicId, partition)?.sourceHighWatermark ?? undefined)
+  const highWatermarksOf = ({ mirrorTopic, topicId, startOffsets }: MirrorRecord): (number | undefined)[] => {
+    const own = link.mirror(mirrorTopic)?.metrics
+    return startOffsets.map((_, partition) =>
+      destination.leads(topicId, partition)
+        ? own?.[partition]?.lag.highWatermark
+        : (nodes.reports.of(topicId, partition)?.sourceHighWatermark ?? undefined),
+    )
+  }
   return async () => {
-    link.activity.sample(link.followed, highWatermarkOf)
+    link.activity.sample(link.followed, highWatermarksOf)
     return []
   }
 }

@@ -1,38 +1,80 @@
-/** The fetcher calls the mirror of a quiet partition only every few seconds. That time is no lag. */
-import { deepEqual, ok } from 'node:assert/strict'
-import { test } from 'node:test'
-import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
-import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
+/** What a partition at rest costs, and what ends its quiet spell. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { data, paused, replicaWith } from '../fakes/compacted-mirror.ts'
+import { GapGuard } from '../mirror/gaps/gap-guard.ts'
+import { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
+import { SourceError } from '../ports/index.ts'
 
-for (const [what, isConfirmed, expectedMs] of [
-  ['the last fetch that found no change', true, 30],
-  ['the last response, if no fetch has found the partition unchanged since', false, 4030],
-] as const)
-  test(`during an append, the time lag counts from ${what}`, async t => {
-    const fixture = new EngineFixture()
-    const { source, clock } = fixture
-    await fixture.start()
-    t.after(() => fixture.engine.stop())
-    const [partition] = source.addTopic('orders', 1).partitions
-    ok(partition)
-    await fixture.engine.createLink(linkRequest('west'), { validateOnly: false, validateLink: true })
-    await fixture.engine.createMirror('west', mirrorRequest('orders'))
-    await fixture.mirrorAll()
+const BATCH = data(0, 'a=1 b=1')
+
+/** The next response that is due for every step is a minute away, unless the retention is short. */
+async function atRest(t: TestContext, deleteRetentionMs = 86_400_000) {
+  const mirror = await paused(t, [BATCH], { deleteRetentionMs })
+  const { fixture } = mirror
+  await mirror.resume([BATCH])
+  const admit = t.mock.method(GapGuard.prototype, 'admit')
+  /** Delivers a response every 5 seconds. Resolves to the number that passed every step. */
+  const respond = async (responses: number): Promise<number> => {
+    admit.mock.resetCalls()
+    for (let response = 0; response < responses; response++) {
+      await fixture.clock.advance(5000)
+      await fixture.mirrorAll(1)
+    }
+    return admit.mock.callCount()
+  }
+  await respond(19)
+  return { ...mirror, respond }
+}
+
+test('a quiet partition passes every step once a minute, and its lag stays confirmed', async t => {
+  const { fixture, respond } = await atRest(t)
+  deepEqual([await respond(11), await respond(1), await respond(11)], [0, 1, 0])
+  const { lagMs, health, lags } = fixture.engine.describeMirror('west', 'orders')
+  deepEqual([lagMs, health.level, lags[0]?.lastFetchTimeMs], [0, 'HEALTHY', fixture.clock.nowMs()])
+})
+
+test('with a short delete.retention.ms, every response passes every step', async t => {
+  const { respond } = await atRest(t, 300_000)
+  equal(await respond(10), 10)
+})
+
+const changes: Record<string, (mirror: Awaited<ReturnType<typeof atRest>>) => unknown> = {
+  'a record': ({ source }) => source.append(data(2, 'c=1')),
+  'a deletion at the source': ({ source }) => source.logStartOffset++,
+  'a leader epoch of the source': ({ source }) => source.leaderEpoch++,
+  'another replica': ({ source }) => Object.assign(source, { follower: replicaWith(BATCH) }),
+  'a leader epoch of the mirror': ({ log }) => log.leaderEpoch++,
+  'a lost end of the log': ({ log }) => Object.assign(log, { flushedOffset: 0 }).loseUnflushed(),
+  'a shorter delete.retention.ms': ({ fixture }) =>
+    fixture.source.topics.get('orders')?.configs.set('delete.retention.ms', { value: '80000000', overridden: true }),
+  async 'a failed fetch'({ fixture: { source } }) {
+    source.failure = new SourceError('retriable', 'the connection was closed')
     await source.deliver()
-    await clock.advance(4000)
-    if (isConfirmed) source.unchangedAtMs = clock.monotonicMs()
-    await clock.advance(30)
-    const lags: (number | null)[] = []
-    const { append } = FakeMirrorLog.prototype
-    t.mock.method(
-      FakeMirrorLog.prototype,
-      'append',
-      function (this: FakeMirrorLog, ...args: Parameters<typeof append>) {
-        lags.push(fixture.engine.describeMirror('west', 'orders').lagMs)
-        return append.apply(this, args)
-      },
-    )
-    partition.append(batchAt(0, 1))
-    await source.deliver()
-    deepEqual(lags, [expectedMs])
+    source.failure = undefined
+  },
+}
+for (const [name, change] of Object.entries(changes))
+  test(`${name} ends a quiet spell at the next response`, async t => {
+    const mirror = await atRest(t)
+    await change(mirror)
+    equal(await mirror.respond(1), 1)
+    equal(mirror.log.logEndOffset, mirror.source.highWatermark)
   })
+
+test('only the events read the progress of a quiet partition, once in each period', async t => {
+  const { fixture, respond } = await atRest(t)
+  const progressAt = t.mock.method(PartitionMetrics.prototype, 'progressAt')
+  await respond(12)
+  deepEqual(fixture.engine.activeMirrorNames(), ['orders'])
+  equal(progressAt.mock.callCount(), 12)
+  equal(fixture.engine.lagHistory.samples('west', 'orders').at(-1)?.lag, 0)
+})
+
+test('a view shows a lost end of the log at once, and the chart does without a response', async t => {
+  const { fixture, log } = await atRest(t)
+  Object.assign(log, { flushedOffset: 0 }).loseUnflushed()
+  equal(fixture.engine.describeMirror('west', 'orders').lagMax, 2)
+  await fixture.clock.advance(10_000)
+  equal(fixture.engine.lagHistory.samples('west', 'orders').at(-1)?.lag, 2)
+})

@@ -6,26 +6,16 @@
 import type { Clock, Timer } from '../../core/async/clock.ts'
 import { scanPeriodMs } from '../../core/async/scan-period.ts'
 import type { HealthCode } from '../../core/vocabulary/health-reasons.ts'
-import type { LinkView, MirrorHealth, MirrorStatus } from '../api/engine-api.ts'
+import type { LinkView, MirrorStatus } from '../api/engine-api.ts'
 import type { EventLog } from './event-log.ts'
-import type { LagSummary } from './lag-view.ts'
-
-export interface SampledMirror {
-  readonly linkName: string
-  readonly mirrorTopicName: string
-  readonly status: MirrorStatus
-  readonly reason: string | null
-  readonly health: MirrorHealth
-}
+import type { MirrorRow } from './mirror-view.ts'
 
 export interface EventSamplerOptions {
   readonly events: EventLog
-  readonly links: () => readonly LinkView[]
-  readonly mirrors: () => readonly SampledMirror[]
+  readonly links: (mirrors: readonly MirrorRow[]) => readonly LinkView[]
+  readonly mirrors: () => readonly MirrorRow[]
   /** The number of mirrored partitions, each of which a sample visits. */
   readonly partitions: () => number
-  /** Called only while there are subscribers. */
-  readonly lags: (mirror: SampledMirror) => LagSummary
   readonly clock: Clock
 }
 
@@ -74,9 +64,9 @@ export class EventSampler {
 
   check(): void {
     const { events, clock } = this.#options
-    const links = this.#options.links()
-    this.#checkLinks(links)
     const mirrors = this.#options.mirrors()
+    const links = this.#options.links(mirrors)
+    this.#checkLinks(links)
     this.#checkMirrors(mirrors)
     this.#checkHealth(mirrors)
     if (!events.hasListeners || clock.monotonicMs() - this.#lagsReportedMs < lagPeriodMs) return
@@ -105,7 +95,7 @@ export class EventSampler {
         this.#options.events.add({ type: 'link', timeMs, linkName, state: null, error: null, errorMessage: null })
   }
 
-  #checkMirrors(mirrors: readonly SampledMirror[]): void {
+  #checkMirrors(mirrors: readonly MirrorRow[]): void {
     const timeMs = this.#options.clock.nowMs()
     for (const { linkName, mirrorTopicName, status, reason } of mirrors) {
       const previousStatus = this.#statuses.get(`${linkName}/${mirrorTopicName}`)
@@ -122,7 +112,7 @@ export class EventSampler {
   }
 
   /** Other statuses have events of their own. Every new mirror and leader passes through the starting causes. */
-  #checkHealth(mirrors: readonly SampledMirror[]): void {
+  #checkHealth(mirrors: readonly MirrorRow[]): void {
     const timeMs = this.#options.clock.nowMs()
     const before = this.#causes
     this.#causes = new Map()
@@ -138,7 +128,7 @@ export class EventSampler {
     }
   }
 
-  #reportLags(links: readonly LinkView[], mirrors: readonly SampledMirror[]): void {
+  #reportLags(links: readonly LinkView[], mirrors: readonly MirrorRow[]): void {
     const timeMs = this.#options.clock.nowMs()
     const byLink = Map.groupBy(
       mirrors.filter(({ status }) => status !== 'STOPPED'),
@@ -147,7 +137,9 @@ export class EventSampler {
     for (const { name: linkName, lagMax, lagMsMax, mirroredBytes } of links) {
       const topics = (byLink.get(linkName) ?? []).map(mirror => ({
         mirrorTopicName: mirror.mirrorTopicName,
-        ...this.#options.lags(mirror),
+        lagMax: mirror.lagMax,
+        lagTotal: mirror.lagTotal,
+        lagMs: mirror.lagMs,
       }))
       this.#options.events.emit({ type: 'lag', timeMs, linkName, lagMax, lagMsMax, mirroredBytes, topics })
     }

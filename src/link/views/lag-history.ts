@@ -4,7 +4,7 @@ import type { CatchUpView, LagHistoryApi, LagSample } from '../api/engine-api.ts
 import type { DesiredState } from '../state/desired-state.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { type Backlog, CatchUpEstimator } from './catch-up.ts'
-import { type LagParts, type LagReading, readLag, worstLag } from './lag-view.ts'
+import { type LagParts, type LagReading, liveOf, readLag, sampleOf, worstLag } from './lag-view.ts'
 import { recoveryPointView } from './recovery-view.ts'
 
 /** A multiple of the period of the other nodes' reports. Otherwise their throughput would appear to oscillate. */
@@ -81,7 +81,9 @@ export class LagHistory implements LagHistoryApi {
   catchUp(link: string, topic?: string): CatchUpView | null {
     const { series, mirrors } = this.#find(link, topic)
     const atMs = this.#parts.clock.monotonicMs()
-    const readings = mirrors.filter(isMirrored).map(record => ({ ...readLag(this.#parts, record), id: record.topicId }))
+    const readings = mirrors
+      .filter(isMirrored)
+      .map(record => ({ ...readLag(record, liveOf(this.#parts, record)), id: record.topicId }))
     const backlog = topic === undefined ? linkBacklog(readings) : readings[0]
     const estimate = backlog ? (series?.estimator ?? new CatchUpEstimator()).estimate(backlog, atMs) : null
     if (topic !== undefined || (estimate?.state !== 'CATCHING_UP' && estimate?.state !== 'ESTIMATING')) return estimate
@@ -114,7 +116,7 @@ export class LagHistory implements LagHistoryApi {
       const readings: LagReading[] = []
       let linkRate = Number.NaN
       for (const record of desired.mirrorsOf(linkId).filter(isMirrored)) {
-        const reading = readLag(this.#parts, record)
+        const reading = readLag(record, sampleOf(this.#parts, record))
         const series = this.#seriesOf(record.topicId)
         // The counter restarts when the link reconnects or a leader moves.
         const bytes = reading.mirroredBytes - series.lastBytes

@@ -6,8 +6,8 @@
 import type { MirrorLagView } from '../api/engine-api.ts'
 import type { PartitionReport } from '../api/node-api.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
-import { PartitionMetrics } from '../mirror/partition/partition-metrics.ts'
-import { conditionOf, type PartitionReplicas, type RateLimit } from '../ports/index.ts'
+import { PartitionMetrics, type PartitionSample } from '../mirror/partition/partition-metrics.ts'
+import { conditionOf, type RateLimit } from '../ports/index.ts'
 import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import { isFollowing, isStopping } from '../state/records/mirror-phase.ts'
@@ -24,6 +24,11 @@ export interface Live {
   readonly partitions: readonly PartitionFacts[]
 }
 
+/** A cheaper snapshot for periodic passes. A lag of 0 in it can be a few seconds old. */
+export interface Sample extends Omit<Live, 'partitions'> {
+  readonly partitions: readonly { readonly report: PartitionSample | undefined }[]
+}
+
 export type LagParts = Pick<OperationContext, 'nodes' | 'destination' | 'clock' | 'runtime'>
 
 /** This node's metrics for a partition that it leads, otherwise the leader's report. */
@@ -31,13 +36,28 @@ type LagMetrics = PartitionMetrics | PartitionReport
 
 export function liveOf(context: LagParts, record: MirrorRecord): Live {
   const nowMs = context.clock.monotonicMs()
-  const partitions = currentMetrics(context, record).map(({ metrics, replicas }) => ({
-    replicas,
-    report: metrics instanceof PartitionMetrics ? metrics.progressAt(nowMs) : metrics,
-    leaderError: metrics ? undefined : context.nodes.reports.leaderError(record.topicId, replicas?.leader?.id),
+  const replication = knowsLeaders(context, record) ? context.destination.replication : undefined
+  const partitions = currentMetrics(context, record).map((metrics, partition) => {
+    const replicas = replication?.replicasOf(record.topicId, partition)
+    return {
+      replicas,
+      report: metrics instanceof PartitionMetrics ? metrics.progressAt(nowMs) : metrics,
+      leaderError: metrics ? undefined : context.nodes.reports.leaderError(record.topicId, replicas?.leader?.id),
+    }
+  })
+  return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), partitions }
+}
+
+export function sampleOf(context: LagParts, record: MirrorRecord): Sample {
+  const nowMs = context.clock.monotonicMs()
+  const partitions = currentMetrics(context, record).map(metrics => ({
+    report: metrics instanceof PartitionMetrics ? metrics.sampleAt(nowMs) : metrics,
   }))
   return { runtime: context.runtime(record.linkId), topic: runningTopic(context, record), partitions }
 }
+
+const knowsLeaders = ({ destination }: LagParts, { state }: MirrorRecord): boolean =>
+  state !== 'STOPPED' && conditionOf(destination, 'STALE_METADATA') === undefined
 
 function runningTopic(context: LagParts, { linkId, mirrorTopic, topicId }: MirrorRecord): MirrorTopic | undefined {
   const running = context.runtime(linkId)?.mirror(mirrorTopic)
@@ -48,20 +68,15 @@ function runningTopic(context: LagParts, { linkId, mirrorTopic, topicId }: Mirro
  * The metrics of each partition's current leader. A former leader would still show a lag of 0, and so would this node
  * while it cannot know whether it leads.
  */
-function currentMetrics(
-  context: LagParts,
-  record: MirrorRecord,
-): { readonly metrics: LagMetrics | undefined; readonly replicas: PartitionReplicas | undefined }[] {
+function currentMetrics(context: LagParts, record: MirrorRecord): (LagMetrics | undefined)[] {
+  if (!knowsLeaders(context, record)) return record.startOffsets.map(() => undefined)
   const own = runningTopic(context, record)?.metrics
   const { nodes, destination } = context
-  const { replication } = destination
   const { topicId } = record
-  const isStale = conditionOf(destination, 'STALE_METADATA') !== undefined
   return record.startOffsets.map((_, partition) => {
-    if (isStale || record.state === 'STOPPED') return { metrics: undefined, replicas: undefined }
-    const replicas = replication?.replicasOf(topicId, partition)
-    if (destination.leads(topicId, partition)) return { metrics: own?.[partition], replicas }
-    return { metrics: nodes.reports.of(topicId, partition, replicas && (replicas.leader?.id ?? -1)), replicas }
+    if (destination.leads(topicId, partition)) return own?.[partition]
+    const replicas = destination.replication?.replicasOf(topicId, partition)
+    return nodes.reports.of(topicId, partition, replicas && (replicas.leader?.id ?? -1))
   })
 }
 
@@ -84,7 +99,7 @@ const reportOf = ({ clock }: LagParts, { topicId }: MirrorRecord, metrics: LagMe
 
 /** One row per partition, from its leader's report, or from the stop point if the mirror is stopped. */
 export function lagViews(context: LagParts, record: MirrorRecord): MirrorLagView[] {
-  return currentMetrics(context, record).map(({ metrics }, partition) => {
+  return currentMetrics(context, record).map((metrics, partition) => {
     const failure = record.failures.find(failed => failed.partition === partition)
     const state = partitionState(record, failure !== undefined)
     const isLedHere = context.destination.leads(record.topicId, partition)
@@ -158,7 +173,7 @@ export function summarizeLag(partitions: readonly PartitionLag[], sourcePartitio
 const largerOf = (a: number | null, b: number | null): number | null =>
   a === null || b === null ? null : Math.max(a, b)
 
-export const liveLag = ({ partitions, topic }: Live): LagSummary =>
+export const liveLag = ({ partitions, topic }: Sample): LagSummary =>
   summarizeLag(
     partitions.map(({ report }) => report),
     topic?.sourcePartitions,
@@ -185,8 +200,7 @@ export interface LagReading extends Backlog {
 }
 
 /** Sums up a mirror's partitions without building their views, because it runs periodically for all of them. */
-export function readLag(context: LagParts, record: MirrorRecord): LagReading {
-  const live = liveOf(context, record)
+export function readLag(record: MirrorRecord, live: Sample): LagReading {
   const { runtime, partitions } = live
   const follows = isFollowing(record)
   let isStalled = !follows || runtime?.health.state !== 'ACTIVE' || runtime.configs.must('cluster.link.paused')

@@ -9,9 +9,8 @@ import { recordKinds } from '../state/records/state-key.ts'
 import { cutoverSummary } from './cutover-view.ts'
 import { EventLog } from './event-log.ts'
 import { EventSampler } from './event-sampler.ts'
-import { liveLag, liveOf } from './lag-view.ts'
 import { linkView } from './link-view.ts'
-import { shownMirror, type ViewParts } from './mirror-view.ts'
+import { mirrorRow, type ViewParts } from './mirror-view.ts'
 
 export class LinkEvents implements EventsApi {
   readonly #context: ViewParts
@@ -26,14 +25,16 @@ export class LinkEvents implements EventsApi {
     this.#log = new EventLog(Math.floor(clock.nowMs()).toString(36), clock)
     this.#sampler = new EventSampler({
       events: this.#log,
-      links: () => [...desired.links()].map(link => linkView(context, link)),
-      mirrors: () => [...desired.mirrors()].map(record => shownMirror(context, record)),
+      links: rows =>
+        [...desired.links()].map(link =>
+          linkView(
+            context,
+            link,
+            rows.filter(row => row.linkId === link.linkId),
+          ),
+        ),
+      mirrors: () => [...desired.mirrors()].map(record => mirrorRow(context, record)),
       partitions: () => [...desired.mirrors()].reduce((sum, { startOffsets }) => sum + startOffsets.length, 0),
-      lags: ({ linkName, mirrorTopicName }) => {
-        const link = desired.linkByName(linkName)
-        const record = link && desired.mirror(link.linkId, mirrorTopicName)
-        return record ? liveLag(liveOf(context, record)) : { lagMax: null, lagTotal: null, lagMs: null }
-      },
       clock,
     })
   }

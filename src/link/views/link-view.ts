@@ -10,14 +10,17 @@ import { isRunning } from '../state/records/mirror-phase.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { cutoverSummary, leftoverBlocks, leftoverBlockText, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
-import { categoryCounts, linkMetrics, type ViewParts } from './mirror-view.ts'
+import { categoryCounts, linkMetrics, type MirrorRow, mirrorRow, type ViewParts } from './mirror-view.ts'
 import { missedObjective, recoveryPointView } from './recovery-view.ts'
 
-export function linkView(context: ViewParts, link: LinkRecord): LinkView {
+export function linkView(
+  context: ViewParts,
+  link: LinkRecord,
+  rows: readonly MirrorRow[] = context.desired.mirrorsOf(link.linkId).map(record => mirrorRow(context, record)),
+): LinkView {
   const mirrors = context.desired.mirrorsOf(link.linkId)
   const state = stateOf(context, link)
   const tasks = listedTasks.map(name => taskView(context, link, name))
-  const { shown, ...metrics } = linkMetrics(context, mirrors)
   const staleReason = conditionOf(context.destination, 'STALE_METADATA')
   const leftover = leftoverBlocks(link.cutover, mirrors)
   const running = mirrors.filter(isRunning)
@@ -42,7 +45,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
       staleReason,
       credentialsError: context.credentialsError?.(),
       bootstrapError,
-      mirrors: shown,
+      mirrors: rows,
       forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
       missedObjective: recoveryPoint && missedObjective(recoveryPoint),
       throttledCreations: context.throttledCreations.describe(link.linkId),
@@ -52,7 +55,7 @@ export function linkView(context: ViewParts, link: LinkRecord): LinkView {
     ...(link.cutover && { cutover: cutoverSummary(link.cutover, context.clock.nowMs(), leftover) }),
     ...(certificateExpiryMs && { certificateExpiryMs }),
     heldBackMs: context.runtime(link.linkId)?.heldBackMs ?? 0,
-    ...metrics,
+    ...linkMetrics(rows),
     strandedMirrors: mirrors.filter(mirror => context.runtime(link.linkId)?.stranded.of(mirror)?.records).length,
     groupOffsets: context.runtime(link.linkId)?.groupStates.counts ?? { synced: 0, skipped: new Map() },
     ownedAcls: context.desired.ownedAcls(link.linkId).length,

@@ -22,7 +22,18 @@ import { allowedActionsOf } from '../state/transition.ts'
 import { peerReversal } from '../tasks/reversal/reversal-parts.ts'
 import { runningCutoverText } from './cutover-view.ts'
 import { type HealthParts, healthOf, pendingReason } from './health-facts.ts'
-import { type Live, lagViews, liveLag, liveOf, partitionState, summarizeLag, worstLag } from './lag-view.ts'
+import {
+  type LagSummary,
+  type Live,
+  lagViews,
+  liveLag,
+  liveOf,
+  partitionState,
+  type Sample,
+  sampleOf,
+  summarizeLag,
+  worstLag,
+} from './lag-view.ts'
 import { splitTransactionsOf } from './recovery-view.ts'
 import { isInRetryWindow, retryWindowNotice } from './retry-window-view.ts'
 import { deleteRetentionRatio } from './tombstone-risk.ts'
@@ -96,12 +107,33 @@ export function mirrorViews(
     .sort((a, b) => (a.mirrorTopicName < b.mirrorTopicName ? -1 : 1))
 }
 
+/** The names of the mirrors whose status is ACTIVE, without the cost of their views. */
+export const activeMirrorNames = (context: ViewParts): string[] =>
+  [...context.desired.mirrors()]
+    .filter(record => statusOf(record, sampleOf(context, record)) === 'ACTIVE')
+    .map(({ mirrorTopic }) => mirrorTopic)
+
+type ShownMirror = Pick<MirrorView, 'linkName' | 'mirrorTopicName' | 'status' | 'reason' | 'health'>
+
 /** The summary of a mirror that link views and events use. */
-export function shownMirror(
-  context: ViewParts,
-  record: MirrorRecord,
-  live: Live = liveOf(context, record),
-): Pick<MirrorView, 'linkName' | 'mirrorTopicName' | 'status' | 'reason' | 'health'> {
+export interface MirrorRow extends ShownMirror, LagSummary {
+  readonly linkId: Uuid
+  readonly mirroredBytes: number
+  readonly isFollowing: boolean
+}
+
+export function mirrorRow(context: ViewParts, record: MirrorRecord): MirrorRow {
+  const live = liveOf(context, record)
+  return {
+    ...shownMirror(context, record, live),
+    ...liveLag(live),
+    linkId: record.linkId,
+    mirroredBytes: live.partitions.reduce((sum, { report }) => sum + (report?.mirroredBytes ?? 0), 0),
+    isFollowing: isFollowing(record),
+  }
+}
+
+function shownMirror(context: ViewParts, record: MirrorRecord, live: Live): ShownMirror {
   const health = healthOf(context, record, live)
   const status = statusOf(record, live)
   return {
@@ -156,19 +188,13 @@ const PROBLEMS_MAX = 5
 type MirrorSummary = Pick<
   LinkView,
   'lagMax' | 'lagMsMax' | 'activeLag' | 'mirroredBytes' | 'mirrorCounts' | 'troubledMirrors' | 'mirrorProblems'
-> & { readonly shown: readonly ReturnType<typeof shownMirror>[] }
+>
 
 /** Sums up the mirrors of a link. */
-export function linkMetrics(context: ViewParts, mirrors: readonly MirrorRecord[]): MirrorSummary {
+export function linkMetrics(rows: readonly MirrorRow[]): MirrorSummary {
   const mirrorProblems: LinkView['mirrorProblems'][number][] = []
   const counts = new Map<MirrorStatus, number>()
   let troubledMirrors = 0
-  let mirroredBytes = 0
-  const rows = mirrors.map(record => {
-    const live = liveOf(context, record)
-    for (const { report } of live.partitions) mirroredBytes += report?.mirroredBytes ?? 0
-    return { ...shownMirror(context, record, live), ...liveLag(live), isFollowing: isFollowing(record) }
-  })
   for (const { mirrorTopicName: topic, status, reason } of rows) {
     counts.set(status, (counts.get(status) ?? 0) + 1)
     if (reason === null || !['ACTIVE', 'FAILED', 'SOURCE_UNAVAILABLE'].includes(status)) continue
@@ -185,16 +211,15 @@ export function linkMetrics(context: ViewParts, mirrors: readonly MirrorRecord[]
   return {
     ...lagsOf(rows),
     ...(hasHalted && following.length > 0 && { activeLag: lagsOf(following) }),
-    mirroredBytes,
+    mirroredBytes: rows.reduce((sum, row) => sum + row.mirroredBytes, 0),
     mirrorCounts: [...counts].map(([status, count]) => ({ status, count })),
     troubledMirrors,
     mirrorProblems,
-    shown: rows,
   }
 }
 
 /** The recorded state, except that ACTIVE is replaced while the link is paused or failed, or the source unavailable. */
-function statusOf(record: MirrorRecord, { runtime, partitions }: Live): MirrorStatus {
+function statusOf(record: MirrorRecord, { runtime, partitions }: Sample): MirrorStatus {
   if (phaseOf(record) !== 'mirroring' || !runtime) return record.state
   if (runtime.configs.must('cluster.link.paused')) return 'LINK_PAUSED'
   if (runtime.health.state === 'FAILED') return 'LINK_FAILED'

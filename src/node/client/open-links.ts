@@ -11,7 +11,6 @@ import type { Logger } from '../../core/logger.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
 import type { Engine, EngineOptions } from '../../link/index.ts'
-import type { Destination, DestinationTopic } from '../../link/ports/index.ts'
 import { NodeCallService } from '../calls/node-call-service.ts'
 import { NodeCalls } from '../calls/node-calls.ts'
 import { NodeForwarding, type NodeForwardingOptions } from '../calls/node-forwarding.ts'
@@ -93,7 +92,7 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
   const retention = startOwnRetention({
     ...shared,
     destination,
-    mirrors: () => activeMirrors(engine, destination),
+    mirrors: () => engine.activeMirrorNames().flatMap(name => destination.topic(name) ?? []),
     retentionOf: (...of) => engine.fences.retentionOf(...of),
     onRefused: (...of) => engine.fences.onRetentionRefused(...of),
   })
@@ -103,8 +102,3 @@ export async function openLinks<Opened extends Pick<ClientLinks, 'engine'>>(
   relay.serve(({ name, body }, from) => nodeCalls.respond(name, body, from))
   return { ...opened, members, destination, forwarding, nodeCalls }
 }
-
-const activeMirrors = (engine: Engine, destination: Destination): DestinationTopic[] =>
-  (engine.replayed ? engine.listMirrors({ link: undefined, status: 'ACTIVE' }) : []).flatMap(
-    mirror => destination.topic(mirror.mirrorTopicName) ?? [],
-  )

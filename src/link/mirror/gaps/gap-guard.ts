@@ -113,6 +113,12 @@ export class GapGuard {
     this.#background = undefined
   }
 
+  /** True if the partition has caught up, and no audit or repair is outstanding. */
+  get isSettled(): boolean {
+    const isAudited = this.#keys === 'done' && !this.#background && this.#expected.length === 0
+    return this.#coverage === this.#caughtUp && isAudited && !this.#hasPendingRepairs
+  }
+
   get #hasPendingRepairs(): boolean {
     return this.#pending.aborts.length + this.#pending.keys.length > 0
   }

@@ -28,6 +28,7 @@ interface Sample {
 export class LagClock {
   readonly #suspensions: Suspensions | undefined
   #samples: Sample[] = []
+  #highWatermark: number | undefined
   #seenAtMs: number | undefined
 
   constructor(suspensions?: Suspensions) {
@@ -36,7 +37,7 @@ export class LagClock {
 
   /** The source's high watermark in the last response. Undefined before the first. */
   get highWatermark(): number | undefined {
-    return this.#samples.at(-1)?.highWatermark
+    return this.#highWatermark
   }
 
   /** The monotonic time of the last response. Undefined before the first. */
@@ -50,6 +51,7 @@ export class LagClock {
    */
   seen({ highWatermark, sentMs, receivedMs }: Pick<FetchedBatches, 'highWatermark' | 'sentMs' | 'receivedMs'>): void {
     this.#suspensions?.checkSince(receivedMs)
+    this.#highWatermark = highWatermark
     this.#seenAtMs = receivedMs
     const last = this.#samples.at(-1)
     if (last?.highWatermark === highWatermark) last.atMs = Math.max(last.atMs, sentMs)

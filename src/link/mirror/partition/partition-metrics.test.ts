@@ -77,3 +77,10 @@ test('an outage or a pause does not reset the time lag of a partition that alrea
   denied.onFetchStopped(60_000)
   equal(denied.lagsAt(61_000).lagMs, 60_000)
 })
+
+test('a sample shows at once an append in flight, and a silent source', () => {
+  const [appending, silent] = [caughtUp().metrics, caughtUp().metrics]
+  appending.lag.seen({ highWatermark: 15, sentMs: 1000, receivedMs: 1000 })
+  silent.silent('timed out', 1000)
+  deepEqual([appending.sampleAt(1200).lag, silent.sampleAt(1200).silentMs], [5, 200])
+})

@@ -40,6 +40,11 @@ export type PartitionProgress = Pick<
   | 'retentionRefusal'
 >
 
+/** The part that the charts and the balancer sample. */
+export type PartitionSample = Pick<PartitionProgress, 'lag' | 'lagMs' | 'limitedBy' | 'mirroredBytes' | 'silentMs'>
+
+/** Slightly longer than a quiet partition waits for its next response. */
+const SAMPLE_AGE_MS_MAX = 6000
 /** A shorter transaction is routine. */
 const heldBackMsMax = 30_000
 /** Without another forwarded batch, the node cannot know whether the source still refuses them. */
@@ -97,6 +102,8 @@ export class PartitionMetrics {
   #startedAtMs: number | undefined
   /** The last response left nothing to fetch. */
   #isCaughtUp = false
+  /** The end of what the cluster held after the last response. */
+  #heldEnd: number | undefined
   /** Until when the partition is assumed to have been caught up. An idle one gets a response only every few seconds. */
   #caughtUpAtMs = Number.NEGATIVE_INFINITY
 
@@ -180,7 +187,8 @@ export class PartitionMetrics {
     this.#assumeCaughtUpUntil(response.receivedMs)
     this.lag.seen(response)
     const brokersEnd = this.#brokersEnd(log)
-    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, heldEnd(log, brokersEnd) ?? -1))
+    this.#heldEnd = log && heldEnd(log, brokersEnd)
+    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd ?? -1))
     this.#isCaughtUp = log !== undefined && readableEnd(log) >= response.highWatermark
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
@@ -275,6 +283,13 @@ export class PartitionMetrics {
 
   #brokersEnd(log: MirrorLogState | undefined): number | undefined {
     return this.#brokers ? this.#brokers.end() : log?.logEndOffset
+  }
+
+  /** Does not read the log if a recent response has found no lag. Health and decisions need `progressAt`. */
+  sampleAt(atMs: number): PartitionSample {
+    const { highWatermark, seenAtMs = Number.NEGATIVE_INFINITY } = this.lag
+    const hasNoLag = this.#isUpToDate && atMs - seenAtMs < SAMPLE_AGE_MS_MAX && this.#heldEnd === highWatermark
+    return hasNoLag ? { lag: 0, lagMs: 0, mirroredBytes: this.mirroredBytes, silentMs: null } : this.progressAt(atMs)
   }
 
   /** The lag that operators see. If the destination reports replication, it is the lag of the Kafka brokers. */

@@ -10,7 +10,7 @@ import { cutOfMirror } from '../../state/cut-visibility.ts'
 import { isSwitching } from '../../state/records/link-record.ts'
 import { isFetched, isFollowing, isRunning, isSettled } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { type LagParts, liveOf } from '../../views/lag-view.ts'
+import { type LagParts, liveOf, sampleOf } from '../../views/lag-view.ts'
 import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { type PartitionLoad, planBalance } from './balance-plan.ts'
 import { PartitionRate } from './partition-rate.ts'
@@ -120,7 +120,7 @@ export class Balancer {
       // Only the link coordinator probes the source, and the partitions notice its loss sooner.
       const isSilent = (record: MirrorRecord): boolean =>
         isFollowing(record) &&
-        liveOf(this.#parts, record).partitions.some(({ report }) => report && report.silentMs !== null)
+        sampleOf(this.#parts, record).partitions.some(({ report }) => report && report.silentMs !== null)
       if (running?.health.state !== 'ACTIVE' || mirrors.some(isSilent)) return `link ${name} cannot read its source`
     }
     return undefined
@@ -151,7 +151,7 @@ export class Balancer {
     term.rates = new Map()
     term.traffic = traffic
     for (const record of this.#mirrors()) {
-      const { runtime, partitions } = liveOf(this.#parts, record)
+      const { runtime, partitions } = sampleOf(this.#parts, record)
       const fetches = isFetched(record) && !runtime?.configs.must('cluster.link.paused')
       const rates = term.placement.placesOf(record.topicId).map(({ leader }, partition) => {
         const rate = earlier.get(record.topicId)?.[partition] ?? new PartitionRate()

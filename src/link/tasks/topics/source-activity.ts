@@ -36,13 +36,10 @@ export class SourceActivity {
   }
 
   /** Samples what the fetchers know, without a request. A mirror that is left out or has unknown ends starts over. */
-  sample(
-    mirrors: readonly MirrorRecord[],
-    highWatermarkOf: (mirror: MirrorRecord, partition: number) => number | undefined,
-  ): void {
+  sample(mirrors: readonly MirrorRecord[], highWatermarksOf: (mirror: MirrorRecord) => (number | undefined)[]): void {
     const next = new Map<Uuid, Observation>()
     for (const mirror of mirrors) {
-      const ends = mirror.startOffsets.map((_, partition) => highWatermarkOf(mirror, partition))
+      const ends = highWatermarksOf(mirror)
       if (ends.every(end => end !== undefined)) next.set(mirror.topicId, this.#observe(mirror.topicId, ends))
     }
     this.#observations = next
