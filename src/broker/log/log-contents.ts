@@ -85,7 +85,7 @@ export class LogContents {
 
   /** Holds no batch, not even below the log start. */
   get isEmpty(): boolean {
-    return this.segments.all.every(({ sizeBytes }) => sizeBytes === 0) && !this.isPartial
+    return this.segments.isEmpty && !this.isPartial
   }
 
   get localStartOffset(): number {

@@ -30,7 +30,8 @@ export class OpenFiles {
 
   /** The file is open and was used just now. */
   touch(file: Reopenable): void {
-    if (file === this.#newest) return
+    // The order matters only near the bound.
+    if (file === this.#newest || (file.listed && this.#count <= this.#max / 2)) return
     this.forget(file)
     this.#append(file)
     if (this.#count > this.#max) this.closeOne()

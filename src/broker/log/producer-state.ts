@@ -30,12 +30,14 @@ interface CompletedTransaction {
 export class ProducerState {
   readonly #entries = new Map<bigint, ProducerEntry>()
   /** By producer, in the order of their first offsets. */
-  #open = new Map<bigint, ProducerEntry>()
+  readonly #open = new Map<bigint, ProducerEntry>()
   /**
    * Ended transactions whose marker may still be above the high watermark, without those that lie inside another one.
    * Both offsets therefore ascend. A log that is held back can have minutes of them, so no append may scan them all.
    */
   #completed: CompletedTransaction[] = []
+  /** False until the first transaction opens. Every fetch asks for the last stable offset, and most logs have none. */
+  #hasHadTransactions = false
   /** The entry of the largest producer id; kept, and stored, even after it expired. */
   #largest: ProducerEntry | undefined
   /** The producer of the last batch: batches of one producer tend to come together. */
@@ -70,6 +72,7 @@ export class ProducerState {
    * the high watermark, else the high watermark.
    */
   lastStableOffset(highWatermark: number): number {
+    if (!this.#hasHadTransactions) return highWatermark
     if ((this.#completed[0]?.lastOffset ?? highWatermark) < highWatermark)
       this.#completed = this.#completed.filter(transaction => transaction.lastOffset >= highWatermark)
     return Math.min(highWatermark, this.#firstOpenOffset(), this.#completed[0]?.firstOffset ?? highWatermark)
@@ -83,7 +86,7 @@ export class ProducerState {
     entry.applyData(cursor)
     if (cursor.isTransactional && entry.transactionFirstOffset < 0) {
       entry.transactionFirstOffset = cursor.baseOffset
-      this.#open.set(entry.producerId, entry)
+      this.#addOpen(entry)
     }
     return undefined
   }
@@ -130,8 +133,7 @@ export class ProducerState {
       entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, other.coordinatorEpoch)
     }
     const open = [...this.#entries.values()].filter(entry => entry.transactionFirstOffset >= 0)
-    open.sort((a, b) => a.transactionFirstOffset - b.transactionFirstOffset)
-    this.#open = new Map(open.map(entry => [entry.producerId, entry]))
+    this.#replaceOpen(open)
   }
 
   /** The state as a snapshot file. */
@@ -154,9 +156,19 @@ export class ProducerState {
       this.#entries.set(entry.producerId, entry)
       if (entry.transactionFirstOffset >= 0) open.push(entry)
     }
-    open.sort((a, b) => a.transactionFirstOffset - b.transactionFirstOffset)
-    this.#open = new Map(open.map(entry => [entry.producerId, entry]))
+    this.#replaceOpen(open)
     return true
+  }
+
+  #addOpen(entry: ProducerEntry): void {
+    this.#hasHadTransactions = true
+    this.#open.set(entry.producerId, entry)
+  }
+
+  #replaceOpen(open: readonly ProducerEntry[]): void {
+    this.#open.clear()
+    for (const entry of open.toSorted((a, b) => a.transactionFirstOffset - b.transactionFirstOffset))
+      this.#addOpen(entry)
   }
 
   #entryOf(cursor: BatchCursor): ProducerEntry {

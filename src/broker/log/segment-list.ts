@@ -7,14 +7,25 @@ import type { Segment } from './segment.ts'
 export class SegmentList {
   #segments: readonly Segment[] = []
 
+  /** Every append and every read at the log end needs it. */
+  #last: Segment | undefined
+
+  set #all(segments: readonly Segment[]) {
+    this.#segments = segments
+    this.#last = segments.at(-1)
+  }
+
+  get isEmpty(): boolean {
+    return !this.#last?.sizeBytes && this.sizeBytes === 0
+  }
+
   get all(): readonly Segment[] {
     return this.#segments
   }
 
   /** The one that appends go to. */
   get active(): Segment {
-    const last = this.#segments.at(-1)
-    return last ?? assert.fail('a log has at least one segment')
+    return this.#last ?? assert.fail('a log has at least one segment')
   }
 
   get first(): Segment {
@@ -29,19 +40,19 @@ export class SegmentList {
 
   add(segment: Segment): void {
     assert(this.#segments.every(other => other.baseOffset < segment.baseOffset))
-    this.#segments = [...this.#segments, segment]
+    this.#all = [...this.#segments, segment]
   }
 
   /** Takes a new segment in at its place, below or between others. */
   insert(segment: Segment): void {
     assert(this.#segments.every(other => other.baseOffset !== segment.baseOffset))
-    this.#segments = [...this.#segments, segment].sort((a, b) => a.baseOffset - b.baseOffset)
+    this.#all = [...this.#segments, segment].sort((a, b) => a.baseOffset - b.baseOffset)
   }
 
   /** Puts one segment in the place of neighbours, the first of which begins where it does. */
   replace(replaced: readonly Segment[], by: Segment): void {
     assert(replaced[0]?.baseOffset === by.baseOffset)
-    this.#segments = this.#segments.flatMap(segment => {
+    this.#all = this.#segments.flatMap(segment => {
       if (segment === replaced[0]) return [by]
       return replaced.includes(segment) ? [] : [segment]
     })
@@ -49,7 +60,7 @@ export class SegmentList {
 
   /** Takes segments out of the list; their files stay. */
   drop(condemned: readonly Segment[]): void {
-    this.#segments = this.#segments.filter(segment => !condemned.includes(segment))
+    this.#all = this.#segments.filter(segment => !condemned.includes(segment))
   }
 
   /** Index of the segment that covers `offset`: the last one that starts at or below it; 0 if all start above. */

@@ -1,9 +1,23 @@
 /** Reads the partitions of one Fetch request, and waits up to `maxWaitMs` for data. */
 import type { Clock } from '../../core/async/clock.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { boundOf, type FetchQuery, type FetchTarget, ofFollower, type PartitionSource } from './fetch-query.ts'
+import {
+  boundOf,
+  type FetchQuery,
+  type FetchTarget,
+  followerOf,
+  ofFollower,
+  type PartitionSource,
+} from './fetch-query.ts'
 import { awaitNews } from './fetch-wait.ts'
-import { type FetchedPartition, isReplay, type PartitionRead, readPartition, refusedFetch } from './read-partition.ts'
+import {
+  type FetchedPartition,
+  isReplay,
+  type PartitionRead,
+  type ReadLimits,
+  readPartition,
+  refusedFetch,
+} from './read-partition.ts'
 import { TURN_BYTES_MAX } from './tail/replay-turns.ts'
 
 /**
@@ -67,6 +81,7 @@ async function readAll(
     bytesLeft = clock.monotonicMs() >= untilMs ? 0 : Math.max(0, bytesLeft - bytes)
   }
   const { followerSegments: segments } = source
+  let limits: ReadLimits | undefined
   const keep = (index: number, reading: Promise<PartitionRead>): Promise<PartitionRead> =>
     reading.then(read => (reads[index] = read))
   for (let index = 0; index < query.targets.length; index++) {
@@ -83,13 +98,9 @@ async function readAll(
       bytesInFlight = 0
     }
     const bytesMax = Math.min(bytesLeft, partitionBytesMax)
-    const reading = readPartition(source, target, {
-      query,
-      bytesMax,
-      atLeastOneBatch,
-      recordsProgress: !before,
-      segments,
-    })
+    if (limits?.bytesMax !== bytesMax || limits.atLeastOneBatch !== atLeastOneBatch)
+      limits = { query, follower: followerOf(query), bytesMax, atLeastOneBatch, recordsProgress: !before, segments }
+    const reading = readPartition(source, target, limits)
     if (reading instanceof Promise) {
       inFlight.push(keep(index, reading))
       bytesInFlight += Math.max(0, bytesMax)

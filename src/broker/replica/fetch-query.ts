@@ -47,7 +47,7 @@ export interface PartitionSource {
   /**
    * Replaces `lookup` for a follower. Also throws PartitionUnavailable if a response could destroy committed records.
    */
-  lookupForFollower?(target: FetchTarget, query: FetchQuery): Partition
+  lookupForFollower?(target: FetchTarget, follower: FollowerId): Partition
   /** If absent, followers have this node's `segment.bytes`. */
   readonly followerSegments?: FollowerSegments | undefined
   /** Absent if the node keeps its logs in full. */
@@ -80,6 +80,8 @@ export function boundOf(partition: Replica, query: Pick<FetchQuery, 'replicaId' 
   return query.isolation === 'read_committed' ? partition.lastStableOffset : partition.highWatermark
 }
 
-export const followerOf = ({ replicaId, brokerEpoch = -1 }: FetchQuery) => ({ replicaId, brokerEpoch })
+export type FollowerId = Required<Pick<FetchQuery, 'replicaId' | 'brokerEpoch'>>
+
+export const followerOf = ({ replicaId, brokerEpoch = -1 }: FetchQuery): FollowerId => ({ replicaId, brokerEpoch })
 
 export const ofFollower = ({ replicaId }: Pick<FetchQuery, 'replicaId'>): boolean => replicaId >= 0

@@ -8,7 +8,7 @@ import {
   boundOf,
   type FetchQuery,
   type FetchTarget,
-  followerOf,
+  type FollowerId,
   ofFollower,
   type PartitionSource,
   type ReadSnapshot,
@@ -33,8 +33,9 @@ export interface FetchedPartition {
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined
 }
 
-interface ReadLimits {
+export interface ReadLimits {
   readonly query: FetchQuery
+  readonly follower: FollowerId
   readonly bytesMax: number
   /** Return one batch even if it is larger than `bytesMax`. */
   readonly atLeastOneBatch: boolean
@@ -62,7 +63,7 @@ export function readPartition(
   let partition: Replica | undefined
   try {
     const led = ofFollower(limits.query)
-      ? (source.lookupForFollower?.(target, limits.query) ?? source.lookup(target.topicId, target.partition))
+      ? (source.lookupForFollower?.(target, limits.follower) ?? source.lookup(target.topicId, target.partition))
       : undefined
     partition = led ?? replicaFor(source, target, limits.query)
     const epochError = partition.leaderEpochError(target.currentLeaderEpoch)
@@ -70,10 +71,10 @@ export function readPartition(
     const diverging = divergence(partition, target)
     if (!diverging) {
       assertInRange(partition, target.fetchOffset)
-      const { replicaId, brokerEpoch } = followerOf(limits.query)
+      const { replicaId, brokerEpoch } = limits.follower
       if (limits.recordsProgress) led?.followerFetched({ replicaId, brokerEpoch, fetchOffset: target.fetchOffset })
     }
-    const snapshot = snapshotOf(partition, target, { query: limits.query, led })
+    const snapshot = snapshotOf(partition, target, limits.query, led)
     if (diverging) return { result: { ...responseOf(snapshot, limits.query), divergingEpoch: diverging }, snapshot }
     const dropped = led?.followerRead(limits.query.replicaId, target.fetchOffset)
     if (dropped) return readDropped(dropped, { snapshot, target }, limits)
@@ -247,7 +248,8 @@ function replicaFor(source: PartitionSource, { topicId, partition }: FetchTarget
 function snapshotOf(
   partition: Replica,
   target: FetchTarget,
-  { query, led }: Pick<ReadSnapshot, 'led'> & { query: FetchQuery },
+  query: FetchQuery,
+  led: ReadSnapshot['led'],
 ): ReadSnapshot {
   return {
     led,

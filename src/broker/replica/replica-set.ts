@@ -26,7 +26,7 @@ import {
 } from '../metadata/metadata-image.ts'
 import type { AppendContext } from './append-from-client.ts'
 import { BackgroundFlush } from './background-flush.ts'
-import { type FetchQuery, type FetchTarget, followerOf, type PartitionSource } from './fetch-query.ts'
+import type { FetchTarget, FollowerId, PartitionSource } from './fetch-query.ts'
 import { FollowedPartition } from './following/followed-partition.ts'
 import { HeldTopics } from './held-topics.ts'
 import { HiddenExports } from './hidden-exports.ts'
@@ -146,10 +146,10 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     )
   }
 
-  lookupForFollower(target: FetchTarget, query: FetchQuery): Partition {
+  lookupForFollower(target: FetchTarget, follower: FollowerId): Partition {
     const { topicId, partition } = target
     const led = this.#hosted.available(topicId, partition)
-    this.#peers?.guard.checkFetch(target, followerOf(query), led)
+    this.#peers?.guard.checkFetch(target, follower, led)
     // The guard may have taken the partition offline.
     return (
       this.#hosted.available(topicId, partition) ??

@@ -12,7 +12,7 @@ export class ResponseMemory {
   readonly #budget: ByteBudget
   readonly #signal: AbortSignal
   readonly #buffers: FrameBuffers | undefined
-  #held: ReleaseBytes[] = []
+  #heldBytes = 0
   #allocated: Buffer[] = []
   #last = EMPTY_BYTES
   /** Of the last buffer. */
@@ -47,7 +47,8 @@ export class ResponseMemory {
   }
 
   hold(bytes: number): void {
-    this.#held.push(this.#budget.take(bytes))
+    this.#heldBytes += bytes
+    this.#budget.count(bytes)
   }
 
   /**
@@ -55,13 +56,12 @@ export class ResponseMemory {
    * deadlock. Resolves to undefined if none is available.
    */
   async reserve(bytes: number): Promise<SettleRead | undefined> {
-    const release = this.#held.length > 0 ? this.#budget.tryAcquire(bytes) : await this.#acquire(bytes)
+    const release = this.#heldBytes > 0 ? this.#budget.tryAcquire(bytes) : await this.#acquire(bytes)
     if (!release) return undefined
     return readBytes => {
-      release(Math.min(readBytes, bytes))
-      if (readBytes > 0) this.#held.push(release)
-      // A first batch is returned even if it exceeds the limit.
-      if (readBytes > bytes) this.hold(readBytes - bytes)
+      // That can exceed the reservation, because a first batch is returned whatever its size.
+      this.hold(readBytes)
+      release()
     }
   }
 
@@ -69,7 +69,7 @@ export class ResponseMemory {
   release(): void {
     this.#last = EMPTY_BYTES
     this.#usedBytes = 0
-    for (const release of this.#held.splice(0)) release()
+    this.hold(-this.#heldBytes)
     for (const buffer of this.#allocated.splice(0)) this.#buffers?.give(buffer)
   }
 

@@ -66,9 +66,14 @@ export class ByteBudget {
       const freed = held - keepBytes
       if (freed <= 0) return
       held = keepBytes
-      this.#used -= freed
-      this.#grantWaiting()
+      this.count(-freed)
     }
+  }
+
+  /** As `take`, for a caller that keeps its own total. It gives that back as a negative number. */
+  count(bytes: number): void {
+    this.#used += bytes
+    if (bytes < 0) this.#grantWaiting()
   }
 
   #fits(bytes: number): boolean {

@@ -85,7 +85,9 @@ export const fetch = handlerOf(FetchApi, {
     // A request that waits for more bytes would read all its records again whenever a partition wakes.
     if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
       const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
-      for (const read of responses) awake.sleepIfQuiet(read.wanted, read, parts)
+      responses.forEach(read => {
+        awake.sleepIfQuiet(read.wanted, read, parts)
+      })
     }
     const endpoints = new Map<number, NodeEndpoint>()
     return {
@@ -272,14 +274,14 @@ const missingPartition = (errorCode: number): FetchedPartition => ({
 function byTopic(reported: readonly Read[], context: ResponseContext): Input<typeof FetchResponse>['responses'] {
   const { version } = context.origin
   const topics: { topic: string; topicId: Uuid; partitions: PartitionResponse[] }[] = []
-  for (const read of reported) {
-    const response = responseOf(read, context)
-    const { topic, topicId } = read.wanted
-    const last = topics.at(-1)
-    const same = last && (version >= TOPIC_ID_VERSION ? last.topicId === topicId : last.topic === topic)
-    if (same) last.partitions.push(response)
-    else topics.push({ topic, topicId, partitions: [response] })
-  }
+  const responses = reported.map(read => responseOf(read, context))
+  let start = 0
+  reported.forEach(({ wanted: { topic, topicId } }, index) => {
+    const next = reported[index + 1]?.wanted
+    if (version >= TOPIC_ID_VERSION ? next?.topicId === topicId : next?.topic === topic) return
+    topics.push({ topic, topicId, partitions: responses.slice(start, index + 1) })
+    start = index + 1
+  })
   return topics
 }
 

@@ -100,3 +100,21 @@ test('a reader with an end of its own does not see what follows', () => {
 test('empty bytes share one buffer', () => {
   strictEqual(reader('00000000').bytes(), EMPTY_BYTES)
 })
+
+test('a uuid is written as its base64 decoding, and other text is refused', () => {
+  for (let seed = 0; seed < 256; seed++) {
+    const bytes = Buffer.from(Array.from({ length: 16 }, (_, index) => seed + 37 * index))
+    const writer = new Writer()
+    writer.uuid(bytes.toString('base64url'))
+    deepStrictEqual(writer.toBuffer(), bytes)
+  }
+  for (const end of ['', '=', ' ', 'é', 'AA']) throws(() => new Writer().uuid('A'.repeat(21) + end), /is not a uuid/)
+})
+
+test('many small values fill several chunks, which add up to the same bytes', () => {
+  const [whole, chunked] = [new Writer(), new Writer(4096)]
+  for (const writer of [whole, chunked])
+    for (let index = 0; index < 300; index++) writer.bytes(Buffer.alloc(index === 150 ? 5000 : 7 * index, index))
+  strictEqual(chunked.sizeBytes, whole.sizeBytes)
+  deepStrictEqual(Buffer.concat(chunked.toChunks()), whole.toBuffer())
+})

@@ -1,6 +1,5 @@
-/** Growing output for Kafka's primitive encodings; called by compiled encoders and by hand-written record frames. */
-import { ZERO_UUID } from '../../../core/uuid.ts'
 import { EncodeError } from './codec-errors.ts'
+import { writeUuid } from './recent-uuids.ts'
 
 const FIRST_BYTES = 256
 const CHUNK_BYTES_MIN = 16 * 1024
@@ -138,8 +137,7 @@ export class Writer {
 
   uuid(value: string): void {
     const at = this.#reserve(16)
-    if (value === ZERO_UUID) this.#buffer.fill(0, at, at + 16)
-    else if (value.length !== 22 || this.#buffer.write(value, at, 16, 'base64url') !== 16) throw refuse(value, 'a uuid')
+    if (!writeUuid(this.#buffer, at, value)) throw refuse(value, 'a uuid')
   }
 
   /** Unsigned varint of at most 31 bits. */
