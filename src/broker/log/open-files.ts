@@ -30,8 +30,7 @@ export class OpenFiles {
 
   /** The file is open and was used just now. */
   touch(file: Reopenable): void {
-    // The order matters only near the bound.
-    if (file === this.#newest || (file.listed && this.#count <= this.#max / 2)) return
+    if (file === this.#newest) return
     this.forget(file)
     this.#append(file)
     if (this.#count > this.#max) this.closeOne()
