@@ -46,16 +46,20 @@ export const fromHalves = (high: number, low: number): number => (high === 0 ? l
 
 /** As `readBigInt64BE`, which makes four bigints for each result. */
 export function int64At(buffer: Buffer, position: number): bigint {
-  const value = buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4)
+  const value = fromHalves(buffer.readInt32BE(position), buffer.readUInt32BE(position + 4))
   return Number.isSafeInteger(value) ? BigInt(value) : buffer.readBigInt64BE(position)
 }
 
 /** As `writeBigInt64BE`, which makes several bigints too. */
 export function writeInt64(buffer: Buffer, value: bigint, position: number): void {
   const number = Number(value)
-  if (!Number.isSafeInteger(number)) return void buffer.writeBigInt64BE(value, position)
-  buffer.writeInt32BE(Math.floor(number / TWO_32), position)
-  buffer.writeInt32BE(number | 0, position + 4)
+  if (Number.isSafeInteger(number)) writeHalves(buffer, number, position)
+  else buffer.writeBigInt64BE(value, position)
+}
+
+function writeHalves(buffer: Buffer, value: number, position: number): void {
+  buffer.writeInt32BE(Math.floor(value / TWO_32), position)
+  buffer.writeInt32BE(value | 0, position + 4)
 }
 
 /** As `subarray`, but a range that covers the buffer costs no view. */
@@ -89,8 +93,7 @@ export const lastOffsetAt = (buffer: Buffer, position: number): number =>
 
 /** Overwrites the base offset; the CRC does not cover it. */
 export function stampBaseOffset(buffer: Buffer, position: number, baseOffset: number): void {
-  buffer.writeInt32BE(Math.floor(baseOffset / TWO_32), position)
-  buffer.writeUInt32BE(baseOffset % TWO_32, position + 4)
+  writeHalves(buffer, baseOffset, position)
 }
 
 /** Overwrites the leader epoch; the CRC does not cover it. */

@@ -11,6 +11,7 @@ import {
   sizeAt,
   stampBaseOffset,
   stampLeaderEpoch,
+  writeInt64,
 } from './batch-layout.ts'
 import { computeCrc } from './verify-batch.ts'
 
@@ -34,7 +35,7 @@ export function restampBatch(buffer: Buffer, position: number, change: Restamp):
 
 function stampProducerId(buffer: Buffer, position: number, producerId: bigint): void {
   if (producerIdAt(buffer, position) === producerId) return
-  buffer.writeBigInt64BE(producerId, position + at.producerId)
+  writeInt64(buffer, producerId, position + at.producerId)
   buffer.writeUInt32BE(computeCrc(buffer, position, sizeAt(buffer, position)), position + at.crc)
 }
 
@@ -47,6 +48,6 @@ function stampMaxTimestamp(
   const attributes = to.type === 'append' ? before | attributeBit.logAppendTime : before & ~attributeBit.logAppendTime
   if (attributes === before && maxTimestampAt(buffer, position) === to.timestamp) return
   buffer.writeInt16BE(attributes, position + at.attributes)
-  buffer.writeBigInt64BE(to.timestamp, position + at.maxTimestamp)
+  writeInt64(buffer, to.timestamp, position + at.maxTimestamp)
   buffer.writeUInt32BE(computeCrc(buffer, position, sizeAt(buffer, position)), position + at.crc)
 }

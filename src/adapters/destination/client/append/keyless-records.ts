@@ -25,11 +25,11 @@ export class KeylessRecords {
     this.#options = options
   }
 
-  /** Rejects with the error of a write, or with a transient one if suspending compaction can remove its cause. */
-  async rethrow(error: unknown): Promise<never> {
+  /** Resolves to the error of a write, or to a transient one if suspending compaction can remove its cause. */
+  async errorOf(error: unknown): Promise<unknown> {
     const { topics, clock } = this.#options
     const { topicId, partition } = this.#log
-    if (!(error instanceof WriteRefused && hasErrorCode(error.cause, ErrorCode.INVALID_RECORD))) throw error
+    if (!(error instanceof WriteRefused && hasErrorCode(error.cause, ErrorCode.INVALID_RECORD))) return error
     // The link coordinator may have resumed compaction since this node's last poll.
     if (!this.#log.isCompacted) await topics.reloadConfigs(topicId)
     if (this.#log.isCompacted) {
@@ -39,9 +39,9 @@ export class KeylessRecords {
       // Another node may have suspended it since the refusal, so only a repeated one is final.
       const isRepeated = this.#lastRefusal === error.message
       this.#lastRefusal = error.message
-      throw isRepeated ? error : new Error(error.message)
+      return isRepeated ? error : new Error(error.message)
     }
-    throw new Error('compaction of the mirror topic is being suspended, because the source has records without a key')
+    return new Error('compaction of the mirror topic is being suspended, because the source has records without a key')
   }
 
   /** Also ends a suspension by an earlier owner of the partition. */

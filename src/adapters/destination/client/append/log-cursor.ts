@@ -5,6 +5,7 @@
  */
 
 import { type Clock, sleep } from '../../../../core/async/clock.ts'
+import { resolvedTo } from '../../../../core/async/maybe-promise.ts'
 import type { DeletionLog } from '../../../../core/deletion-log.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import type { Logger } from '../../../../core/logger.ts'
@@ -304,7 +305,7 @@ export class LogCursor {
 
   /** As `produce`, without the promises that pace several batches. Resolves to `result`. It needs a position. */
   produceOne<T>(batch: BatchWrite, options: ProduceOptions, result: T): Promise<T> {
-    if (this.#producerId === undefined) return this.produce([batch], options).then(() => result)
+    if (this.#producerId === undefined) return resolvedTo(result, this.produce([batch], options))
     const run = this.#beginRun(this.#producerId, options)
     const { promise, resolve } = Promise.withResolvers<T>()
     this.#send(run, batch, () => resolve(this.#endRun(run) ?? result))

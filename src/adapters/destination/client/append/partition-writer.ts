@@ -265,7 +265,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   readonly #notAppended = async (cause: unknown): Promise<AppendResult> => {
-    const error: unknown = await this.#keyless.rethrow(cause).catch(thrown => thrown)
+    const error: unknown = await this.#keyless.errorOf(cause).catch(thrown => thrown)
     const reason = messageOf(error)
     if (this.#changesCodec(error)) return { kind: 'retry', reason: GZIP_FALLBACK, retryWithinMs: 0 }
     if (error instanceof LogDamaged) return { kind: 'fatal', reason, isForeignWrite: true }

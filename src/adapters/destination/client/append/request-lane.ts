@@ -180,13 +180,13 @@ export class RequestLane<Item, Result> {
     if (isSlow) this.#slowAtMs = endedMs
     this.#api.onEnded?.(items, isSlow)
     this.#mutedUntilMs = Math.max(this.#mutedUntilMs, connection.mutedUntilMs)
-    for (const { item, caller } of calls) {
+    calls.forEach(({ item, caller }) => {
       try {
         caller.resolve(resultOf(item), item)
       } catch (error) {
         caller.reject(error, item)
       }
-    }
+    })
     this.#inFlight--
     this.#waitingSinceMs = this.#inFlight > 0 ? endedMs : undefined
     void this.#sendQueued()
