@@ -8,6 +8,7 @@ import { BLOCK_BYTES, type DirectCalls, DirectWriter } from './direct-writer.ts'
 import type { FileSystem, LogFile } from './file-system.ts'
 import { systemCode } from './log-error.ts'
 import { OpenFiles, type Reopenable } from './open-files.ts'
+import { NOT_KEPT, RecentWrites } from './recent-writes.ts'
 
 /** Files kept open at once by default; a log has three to four, and only those in use need one. */
 const OPEN_FILES_MAX = 2000
@@ -45,6 +46,7 @@ export function nodeFileSystem(
     open: new OpenFiles(options.openFilesMax ?? OPEN_FILES_MAX),
     callingThread: new CallingThread(options.clock ?? systemClock),
     direct: options.directCalls && new DirectWriter(options.directCalls),
+    recent: new RecentWrites(),
     blocking: false,
     syncs: 0,
   }
@@ -107,6 +109,7 @@ async function present<T>(send: () => Promise<T>): Promise<T | undefined> {
 interface Shared {
   readonly open: OpenFiles
   readonly callingThread: CallingThread
+  readonly recent: RecentWrites
   readonly direct: DirectWriter | undefined
   blocking: boolean
   /** Under way. */
@@ -127,6 +130,12 @@ class NodeFile implements LogFile, Reopenable {
   /** Runs on the descriptor that the other operations use. */
   #syncing: Promise<void> | undefined
   #closed = false
+  /** True once a reader has followed the end of the file. Only then is the last write worth a copy. */
+  #isFollowed = false
+  /** The place of that copy, and its range in the file. Any other operation forgets it. */
+  #keptAt = NOT_KEPT
+  #keptPosition = 0
+  #keptBytes = 0
   #whenIdle: (() => void) | undefined
 
   constructor(path: string, shared: Shared) {
@@ -164,11 +173,21 @@ class NodeFile implements LogFile, Reopenable {
   }
 
   tryWrite(bytes: Buffer, position: number): boolean {
-    return this.#tryNow(fs.writeSync, bytes, position)
+    const isWritten = this.#tryNow(fs.writeSync, bytes, position)
+    if (this.#isFollowed) {
+      this.#keptAt = isWritten && this.idle ? this.#shared.recent.keep(bytes) : NOT_KEPT
+      this.#keptPosition = position
+      this.#keptBytes = bytes.length
+    }
+    return isWritten
   }
 
   tryRead(buffer: Buffer, position: number): boolean {
-    return this.#tryNow(fs.readSync, buffer, position)
+    this.#isFollowed = true
+    const isLastWrite = position === this.#keptPosition && buffer.length === this.#keptBytes && !this.#closed
+    return (
+      (isLastWrite && this.#shared.recent.copy(this.#keptAt, buffer)) || this.#tryNow(fs.readSync, buffer, position)
+    )
   }
 
   #tryNow(call: Transfer, bytes: Buffer, position: number): boolean {
@@ -270,6 +289,7 @@ class NodeFile implements LogFile, Reopenable {
   async #use<T>(operation: (descriptor: number) => Promise<T>, flags: number = fs.constants.O_RDWR): Promise<T> {
     if (this.#closed) throw Object.assign(new Error(`${this.path} is closed`), { code: 'EBADF' })
     this.#users++
+    this.#keptAt = NOT_KEPT
     try {
       if (this.#descriptor === undefined) await this.#openOnce(flags)
       this.#shared.open.touch(this)
