@@ -10,6 +10,7 @@ export const scanPeriodMs = (shortestMs: number, items: number): number =>
 
 /** Returns the entries that have waited longest, and moves them to the end. Every entry is in one of 15 turns. */
 export function takeTurn<Key, Item>(items: Map<Key, Item>): [Key, Item][] {
+  if (items.size <= ITEMS_PER_TURN_MIN) return [...items]
   const taken = [...items.entries().take(Math.max(ITEMS_PER_TURN_MIN, Math.ceil(items.size / TURNS_MAX)))]
   for (const [key, item] of taken) if (items.delete(key)) items.set(key, item)
   return taken

@@ -362,16 +362,13 @@ export class MirrorPartition implements FetchSink {
   }
 
   #responded(response: FetchedBatches, state: MirrorLogState): void {
-    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, sentMs, receivedMs } = response
+    const { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs } = response
     const { isolation, metrics, owner, clock } = this.#options
     const wallClockMs = Math.round(clock.nowMs() - (clock.monotonicMs() - receivedMs))
     const { logEndOffset } = state
     const isHeldBack =
       isolation === 'read_committed' && lastStableOffset <= logEndOffset && logEndOffset < highWatermark
-    metrics.onResponse(
-      { highWatermark, lastStableOffset, isHeldBack, sentMs, receivedMs, wallClockMs, logEndOffset },
-      state,
-    )
+    metrics.onResponse(response, state, wallClockMs, isHeldBack)
     metrics.sourceLeaderEpoch = leaderEpoch
     metrics.sourceLogStart = Math.max(0, logStartOffset)
     owner.onResponse(metrics.partition)

@@ -72,7 +72,7 @@ export class ResponseDelivery {
     const letGo = (): void => {
       if (--holders === 0) response.release()
     }
-    for (const { polled, part } of response.responses) {
+    response.responses.forEach(({ polled, part }) => {
       const { partition } = polled
       recordBytes += part?.records?.length ?? 0
       // The source returns these records again when the sink is ready for them.
@@ -80,17 +80,17 @@ export class ResponseDelivery {
         response.fetches.take(partition)
         if (part?.records?.length) partition.discardDebt += CALLS_PER_DISCARD
       }
-      if (partition.phase !== 'fetching') continue
+      if (partition.phase !== 'fetching') return
       let isHeld = true
       const release = (): void => {
         if (isHeld) letGo()
         isHeld = false
       }
       const batches = this.#batchesOf(polled, part, response, release)
-      if (!batches) continue
+      if (!batches) return
       holders++
       this.#callSink(polled, batches, response)
-    }
+    })
     letGo()
     return recordBytes
   }

@@ -4,6 +4,7 @@
 
 import type { Mutable } from '../../../core/mutable.ts'
 import { offsetToWire } from '../../../core/offset.ts'
+import { mapRuns } from '../../../core/runs.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type { FetchRequest, FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
@@ -63,7 +64,6 @@ interface Polled extends PolledPartition {
 }
 
 type RequestTopic = Input<typeof FetchRequest>['topics'][number]
-type RequestPartition = RequestTopic['partitions'][number]
 
 /** Each partition's response, or its last one if nothing has changed. Undefined if the broker wrongly omitted it. */
 export type SessionResponses = readonly {
@@ -315,12 +315,9 @@ function withoutNews(part: PartitionResponse, last: Mutable<PartitionResponse> |
 
 /** Consecutive partitions of a topic share an entry; a topic may have several. */
 function byTopic(partitions: readonly KnownPartition[]): RequestTopic[] {
-  const topics: { topic: string; topicId: Uuid; partitions: RequestPartition[] }[] = []
-  for (const entry of partitions) {
-    const { topic, topicId } = entry
-    const last = topics.at(-1)
-    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(entry)
-    else topics.push({ topic, topicId, partitions: [entry] })
-  }
-  return topics
+  return mapRuns(
+    partitions,
+    (a, b) => a.topic === b.topic && a.topicId === b.topicId,
+    ({ topic, topicId }, start, end) => ({ topic, topicId, partitions: partitions.slice(start, end) }),
+  )
 }

@@ -14,7 +14,7 @@ const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 export const NO_SESSION = 0
 /** From this version on topics have ids. */
-export const TOPIC_ID_VERSION = 13
+const TOPIC_ID_VERSION = 13
 
 export interface PartitionResult {
   readonly wanted: SessionPartition

@@ -13,7 +13,8 @@
  * one of them (redirected-fetch.ts).
  */
 
-import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
+import { mapRuns } from '../../../core/runs.ts'
+import { ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { FetchApi, type FetchRequest, type FetchResponse } from '../../../kafka/protocol/messages/01-fetch.ts'
 import type { Input } from '../../../kafka/protocol/schema/message.ts'
@@ -25,8 +26,9 @@ import { ResponseMemory } from '../../replica/response-memory.ts'
 import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
-import { beginRound, type PartitionResult, TOPIC_ID_VERSION } from '../fetch-sessions/fetch-round.ts'
+import { beginRound, type PartitionResult } from '../fetch-sessions/fetch-round.ts'
 import type { SessionPartition } from '../fetch-sessions/session-partition.ts'
+import { topicKey } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
 import { redirectedFetch } from '../redirected-fetch.ts'
 import { resolveFetched } from '../resolve-topic.ts'
@@ -272,17 +274,12 @@ const missingPartition = (errorCode: number): FetchedPartition => ({
 
 /** Neighbours of one topic share an entry. */
 function byTopic(reported: readonly Read[], context: ResponseContext): Input<typeof FetchResponse>['responses'] {
-  const { version } = context.origin
-  const topics: { topic: string; topicId: Uuid; partitions: PartitionResponse[] }[] = []
   const responses = reported.map(read => responseOf(read, context))
-  let start = 0
-  reported.forEach(({ wanted: { topic, topicId } }, index) => {
-    const next = reported[index + 1]?.wanted
-    if (version >= TOPIC_ID_VERSION ? next?.topicId === topicId : next?.topic === topic) return
-    topics.push({ topic, topicId, partitions: responses.slice(start, index + 1) })
-    start = index + 1
-  })
-  return topics
+  return mapRuns(
+    reported,
+    (a, b) => topicKey(a.wanted) === topicKey(b.wanted),
+    ({ wanted: { topic, topicId } }, start, end) => ({ topic, topicId, partitions: responses.slice(start, end) }),
+  )
 }
 
 function responseOf({ wanted, topic, result, readReplica }: Read, of: ResponseContext): PartitionResponse {

@@ -9,14 +9,16 @@ function caughtUp() {
   const state = { logStartOffset: 0, logEndOffset: 10, highWatermark: 10, leaderEpoch: 0, isEmpty: false }
   metrics.attach({ state: () => state })
   const respond = (receivedMs: number, highWatermark = 10) =>
-    metrics.onResponse({
-      highWatermark,
-      lastStableOffset: highWatermark,
-      sentMs: receivedMs,
-      receivedMs,
-      wallClockMs: 0,
-      logEndOffset: 10,
-    })
+    metrics.onResponse(
+      {
+        highWatermark,
+        lastStableOffset: highWatermark,
+        sentMs: receivedMs,
+        receivedMs,
+      },
+      state,
+      0,
+    )
   respond(1000)
   return { metrics, respond }
 }

@@ -5,7 +5,7 @@
 import type { Suspensions } from '../../../core/async/suspensions.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
-import type { MirrorLogState, RateLimit } from '../../ports/index.ts'
+import type { FetchedBatches, MirrorLogState, RateLimit } from '../../ports/index.ts'
 import { type IncidentKind, incidentKinds } from '../../state/records/mirror-history.ts'
 import { boundedLagMs, LagClock } from './lag-clock.ts'
 import { minIsrProblem, readableEnd } from './min-isr.ts'
@@ -164,39 +164,35 @@ export class PartitionMetrics {
     return this.#log?.state()
   }
 
-  /** Called after a fetch response is appended, so that both end offsets belong to the same response. */
+  /**
+   * Called after a fetch response is appended, so that both end offsets belong to the same response. With `isHeldBack`,
+   * the mirror has all that its isolation level lets it read, and the source has more.
+   */
   onResponse(
-    response: {
-      highWatermark: number
-      lastStableOffset: number
-      /** The mirror has all that its isolation level lets it read, and the source has more. */
-      isHeldBack?: boolean
-      sentMs: number
-      receivedMs: number
-      wallClockMs: number
-      logEndOffset: number
-    },
-    log: MirrorLogState | undefined = this.logState(),
+    response: Pick<FetchedBatches, 'highWatermark' | 'lastStableOffset' | 'sentMs' | 'receivedMs'>,
+    log: MirrorLogState,
+    wallClockMs: number,
+    isHeldBack = false,
   ): void {
     // Old brokers do not return the last stable offset.
     this.#lastStableOffset = response.lastStableOffset < 0 ? undefined : response.lastStableOffset
     const { lastStableOffset: offset, receivedMs: lastMs } = response
     const sinceMs = this.#heldBack?.offset === offset ? this.#heldBack.sinceMs : lastMs
-    this.#heldBack = response.isHeldBack ? { offset, sinceMs, lastMs } : undefined
-    if (response.isHeldBack) this.#heldBackAtMs = lastMs
+    this.#heldBack = isHeldBack ? { offset, sinceMs, lastMs } : undefined
+    if (isHeldBack) this.#heldBackAtMs = lastMs
     this.#assumeCaughtUpUntil(response.receivedMs)
     this.lag.seen(response)
     const brokersEnd = this.#brokersEnd(log)
-    this.#heldEnd = log && heldEnd(log, brokersEnd)
-    if (log) this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd ?? -1))
-    this.#isCaughtUp = log !== undefined && readableEnd(log) >= response.highWatermark
+    this.#heldEnd = heldEnd(log, brokersEnd)
+    this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd ?? -1))
+    this.#isCaughtUp = readableEnd(log) >= response.highWatermark
     this.#startedAtMs ??= response.receivedMs
     if (this.#brokers) {
       this.#replication.replicated(brokersEnd ?? -1)
-      this.#replication.appended(log?.visibleEnd ?? response.logEndOffset, response.receivedMs)
+      this.#replication.appended(log.visibleEnd ?? log.logEndOffset, response.receivedMs)
     }
-    this.lastSourceFetchOffset = response.logEndOffset
-    this.lastFetchTimeMs = response.wallClockMs
+    this.lastSourceFetchOffset = log.logEndOffset
+    this.lastFetchTimeMs = wallClockMs
     this.#isFetching = true
     this.silentSinceMs = undefined
     this.transientError = undefined

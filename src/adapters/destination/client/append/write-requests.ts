@@ -66,12 +66,12 @@ export type ProduceItem = Write<{ readonly index: number; readonly records: Buff
 
 function byTopic(items: readonly ProduceItem[]): Input<typeof ProduceRequest>['topicData'] {
   const topics = new Map<string, { name: string; topicId: Uuid; partitionData: ProduceItem[] }>()
-  for (const item of items) {
+  items.forEach(item => {
     const { topic: name, topicId } = item.target
     const known = topics.get(name)
     if (known) known.partitionData.push(item)
     else topics.set(name, { name, topicId, partitionData: [item] })
-  }
+  })
   return [...topics.values()]
 }
 
@@ -89,7 +89,9 @@ function resultsOf({ responses }: ProduceResponse): (target: Target) => Produced
   }
   return ({ topic, topicId, partition }) => {
     const results = topics.get(isByName ? topic : topicId)
-    return results instanceof Map ? results.get(partition) : results?.find(({ index }) => index === partition)
+    if (results instanceof Map) return results.get(partition)
+    for (const result of results ?? []) if (result.index === partition) return result
+    return undefined
   }
 }
 

@@ -1,0 +1,18 @@
+/** Groups neighboring items, such as the partitions of one topic in a Fetch request or response. */
+
+/** Calls `toResult` for each longest series of items that belong together. `end` is exclusive. */
+export function mapRuns<Item, Result>(
+  items: readonly Item[],
+  belongTogether: (a: Item, b: Item) => boolean,
+  toResult: (last: Item, start: number, end: number) => Result,
+): Result[] {
+  const results: Result[] = []
+  let start = 0
+  items.forEach((item, index) => {
+    const end = index + 1
+    if (end < items.length && belongTogether(item, items[end] as Item)) return
+    results.push(toResult(item, start, end))
+    start = end
+  })
+  return results
+}
