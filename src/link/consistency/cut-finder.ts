@@ -111,7 +111,6 @@ class Log {
 
 /** The last transaction of a producer id. Its producer continues with another id, so rule 2 cannot see what follows. */
 const LAST_EPOCH = 32_766
-const COMMITTERS_MAX = 10_000
 
 const isSettled = ({ isChosen, outcome }: Transaction): boolean => isChosen || outcome === 'abort'
 const isBelowCut = ({ marker, log, transaction }: Part): boolean => marker < log.cut && isSettled(transaction)
@@ -145,7 +144,6 @@ export class CutFinder {
    * this floor may have committed. No cut is valid until each of them is chosen or aborted.
    */
   #barrier: readonly number[] | undefined
-  readonly #committers: Set<string>
   /** The transactions that the source has reported as ongoing since the bounds were read. */
   readonly #ongoing = new Set<Transaction>()
   /** The reading that becomes the bounds, if the groups' offsets have changed since those were set. */
@@ -153,9 +151,7 @@ export class CutFinder {
   /** True if the bounds are a third reading, so that `isMissed` has not seen all that precedes them. */
   #isBoundLate = false
 
-  /** The finder keeps in `committers` the producers whose last chosen transaction has committed offsets. */
-  constructor(logs: number, committers = new Set<string>()) {
-    this.#committers = committers
+  constructor(logs: number) {
     this.#logs = Array.from({ length: logs }, () => new Log())
   }
 
@@ -295,13 +291,10 @@ export class CutFinder {
       }
       return later.get(each) === true
     }
-    // Every cut would otherwise wait until the application's open transactions have sent their offsets.
-    const expectsOffsets = ({ producer, parts }: Transaction): boolean =>
-      this.#committers.has(producer.id) && parts.every(({ marker, log }) => marker >= log.limit)
     const awaited = new Set<Transaction>()
     for (const { byEpoch } of this.#producers.values())
       for (const each of byEpoch.values())
-        if (!isSettled(each) && each.commits.length === 0 && !expectsOffsets(each) && !isLater(each)) awaited.add(each)
+        if (!isSettled(each) && each.commits.length === 0 && !isLater(each)) awaited.add(each)
     return awaited
   }
 
@@ -343,9 +336,6 @@ export class CutFinder {
       const transaction = producer.byEpoch.get(producer.nextEpoch)
       if (transaction?.outcome !== 'commit' || transaction.isChosen) continue
       transaction.isChosen = true
-      if (this.#committers.size > COMMITTERS_MAX) this.#committers.clear()
-      if (transaction.commits.length > 0) this.#committers.add(producer.id)
-      else this.#committers.delete(producer.id)
       for (const { log, end } of transaction.parts) log.cut = Math.max(log.cut, end)
       for (const commit of transaction.commits) this.#apply(commit)
     }

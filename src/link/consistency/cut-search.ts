@@ -42,7 +42,6 @@ export interface SearchParts {
   readonly reader: SourceReader
   readonly newestCommits: NewestCommits
   readonly outside: OutsideOutput
-  readonly committers: Set<string>
   readonly clock: Clock
 }
 
@@ -82,11 +81,7 @@ export class CutSearch {
   /** Whether the producers from before the search are known. Undefined while the link has no other topic. */
   #knowsProducers: boolean | undefined
 
-  constructor(
-    members: SetMembers,
-    source: SourceCluster,
-    { reader, newestCommits, outside, committers, clock }: SearchParts,
-  ) {
+  constructor(members: SetMembers, source: SourceCluster, { reader, newestCommits, outside, clock }: SearchParts) {
     this.#outside = outside
     this.#members = members
     this.#source = source
@@ -97,7 +92,7 @@ export class CutSearch {
       record.startOffsets.map((_, partition) => ({ record, topic, partition })),
     )
     const logs = Map.groupBy(this.partitions.keys(), log => this.partitions[log]?.record.sourceTopic)
-    const finder = new CutFinder(this.partitions.length + set.groups.length, committers)
+    const finder = new CutFinder(this.partitions.length + set.groups.length)
     const firstLog = this.partitions.length
     this.#finder = finder
     this.#offsets = new OffsetsReader({

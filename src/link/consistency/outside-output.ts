@@ -1,5 +1,6 @@
 /** Decides what the link's other topics mean for one set: whether it writes them, and whether a cut may pass them. */
 import { listed } from '../../core/listed.ts'
+import type { PartitionEnd } from '../../core/vocabulary/cluster-metadata.ts'
 import { type ConsistencySet, SETS_KEY, selectsTopic } from '../config/consistency-configs.ts'
 import type { CutRecord, OtherTopics } from '../state/records/cut-record.ts'
 import type { LinkTopic, LinkTopics } from './link-topics.ts'
@@ -88,6 +89,12 @@ export class OutsideOutput {
       lastSerial: this.topics.last.lastSerial,
       producers: [...this.#producers].slice(-STORED_PRODUCERS_MAX),
     }
+  }
+
+  /** By topic, the source's offsets below which all output of the stored cut lies. They are unknown after a restart. */
+  endsAfterCut(set: ConsistencySet): Map<string, readonly PartitionEnd[] | undefined> {
+    const read = this.topics.outside(set).filter(({ newest }) => newest && newest.number >= this.#cutReading)
+    return new Map(read.map(({ name, newest }) => [name, newest?.ends]))
   }
 
   /** The stored cut without the topics that have caught up with it. Undefined if none has. */

@@ -64,8 +64,6 @@ export class SetTracker {
   /** True if a recheck may find a cut. The caller clears it. */
   isPending = false
   readonly outside: OutsideOutput
-  /** The producers whose last transaction in a cut has committed offsets of the set's groups. */
-  readonly committers = new Set<string>()
   readonly #newestCommits = new NewestCommits()
   readonly #parts: TrackerParts
   readonly #reader: SourceReader
@@ -112,7 +110,6 @@ export class SetTracker {
     this.#set = members.set
     if (hasChanged) {
       this.outside.forgetProducers()
-      this.committers.clear()
       this.#unfitReason = undefined
     }
     if (members.problem !== undefined) return await this.#release(members, members.problem)
@@ -147,7 +144,6 @@ export class SetTracker {
         reader: this.#reader,
         newestCommits: this.#newestCommits,
         outside: this.outside,
-        committers: this.committers,
         clock,
       })
       if (stored) this.#newestCommits.resume(stored)

@@ -3,8 +3,8 @@ import { isControl } from '../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { decodeControlRecord } from '../../kafka/protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
-import { ORDERS, type SetFixture } from './set-fixture.ts'
-import type { Place } from './source-writer.ts'
+import { ORDERS, QUIET_ORDERS, type SetFixture } from './set-fixture.ts'
+import { offsetsPlace, type Place } from './source-writer.ts'
 
 const ID = 30
 
@@ -22,6 +22,15 @@ export class SecondProducer {
 
   get isIdle(): boolean {
     return this.#unmarked.length === 0
+  }
+
+  /** Commits a transaction that has offsets of the group, and no receipt. */
+  commitOffsets(group = 'archive', input: Place = QUIET_ORDERS): void {
+    const { writer } = this.#fixture
+    const commit = { ...input, group, offset: writer.log(input).highWatermark }
+    writer.write(offsetsPlace(group), [commit], { id: ID, epoch: this.#offsets.length })
+    this.#offsets.push(Infinity)
+    writer.mark(offsetsPlace(group), 'commit', { id: ID, epoch: this.#offsets.length })
   }
 
   /** Processes one order. Kafka acknowledges the receipt's commit before it writes the markers. */

@@ -91,6 +91,7 @@ export async function runSecondProducerHistory(seed: number, count: (name: strin
     const random = seededRandom(seed)
     const fixture = await SetFixture.start({ 'consumer.offset.sync.ms': '2000', ...(!hasSet && { [SETS_KEY]: '' }) })
     const second = new SecondProducer(fixture, random() < 0.5 ? [QUIET_INVOICES] : [QUIET_INVOICES, INVOICES])
+    if (seed % 2 === 0) second.commitOffsets()
     const pace = random() < 0.5 ? 0.05 : 0.9
     fixture.source.afterListOffsets = () => {
       for (let steps = random() * 3; steps > 0; steps--) {

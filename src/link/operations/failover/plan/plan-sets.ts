@@ -5,17 +5,15 @@ import { within } from '../../../../core/async/time-limit.ts'
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
-import { isTransactional } from '../../../../kafka/protocol/batches/batch-header.ts'
 import type { FailoverConsistency } from '../../../api/consistency-api.ts'
 import { linkError } from '../../../api/errors.ts'
-import { selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
-import { cutTimeOf, type DecisionParts, REQUIRE_OPTION } from '../../../consistency/cut-decision.ts'
+import { type ConsistencySet, selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
+import { cutTimeOf, type DecisionParts, openAtCut, REQUIRE_OPTION } from '../../../consistency/cut-decision.ts'
 import { previewSets } from '../../../consistency/cut-report.ts'
 import { LATE_MS } from '../../../consistency/link-topics.ts'
 import { unprotectedTopics } from '../../../consistency/outside-output.ts'
 import { setOfMirror } from '../../../consistency/set-members.ts'
-import { tailFrom } from '../../../mirror/partition/divergent-tail.ts'
-import { cutOfMirror, mirrorsInCut } from '../../../state/cut-visibility.ts'
+import { cutOfMirror, mirrorsInCut, topicInCut } from '../../../state/cut-visibility.ts'
 import type { CutRecord } from '../../../state/records/cut-record.ts'
 import type { FailoverRecord, PlannedSet } from '../../../state/records/failover-record.ts'
 import { canBeCut, hasStopped, isRunning, isStopping } from '../../../state/records/mirror-phase.ts'
@@ -24,6 +22,7 @@ import type { RecoveryPlan } from './plan-recovery.ts'
 
 export interface SetsRequest extends Pick<MirrorActionOptions, 'requireCut'> {
   readonly topics: readonly string[]
+  readonly validateOnly?: boolean
 }
 
 /** A log that has not responded by then counts with its last known producers. */
@@ -33,7 +32,7 @@ const READ_MS = 400
 export async function planSets(
   context: DecisionParts,
   linkId: Uuid,
-  { topics, requireCut = false }: SetsRequest,
+  { topics, requireCut = false, validateOnly: isDryRun = false }: SetsRequest,
   recovery: RecoveryPlan | undefined,
 ): Promise<(record: MirrorRecord) => PlannedSet | undefined> {
   const { desired, clock, runtime } = context
@@ -42,12 +41,9 @@ export async function planSets(
   const running = runtime(linkId)?.sets
   if (running && sets.size > 0) await within(running.topics.readProducers(), clock, READ_MS).catch(() => {})
   const all = setsOf(desired.link(linkId)?.configs)
-  const ofOtherSets = desired
-    .mirrorsOf(linkId)
-    .filter(({ sourceTopic }) => [...sets].some(set => set.groups.length > 0 && !selectsTopic(set, sourceTopic)))
-  const dropping = await topicsThatDropTransactions(context, ofOtherSets)
+  const dropping = await mapAll([...sets], set => topicsThatMayDropOutput(context, linkId, set, { isDryRun }))
   const planned = new Map<string | undefined, PlannedSet>()
-  for (const set of sets) {
+  for (const [index, set] of [...sets].entries()) {
     const cut = desired.cut(linkId, set.name)
     const newer = mirrors.filter(
       ({ sourceTopic, serial = 0 }) => !selectsTopic(set, sourceTopic) && serial > (cut?.others?.lastSerial ?? -1),
@@ -59,7 +55,7 @@ export async function planSets(
         ...new Set([
           ...unprotectedTopics(cut, all, name => recovery?.protects(name) === true),
           ...(cut ? topicsOfOlderCuts(context, cut) : []),
-          ...dropping.filter(name => !selectsTopic(set, name)),
+          ...(dropping[index] ?? []),
         ]),
       ],
       unread: listed(newer.map(({ mirrorTopic }) => mirrorTopic)),
@@ -77,32 +73,35 @@ function topicsOfOlderCuts(context: DecisionParts, cut: CutRecord): string[] {
 }
 
 /**
- * The topics whose cut may drop a transaction that the application of their own set does not repeat. The application of
- * another set may have waited for it. A log that cannot be read in time counts too.
+ * The topics of other sets that are not known to keep all that was written before this set's cut. The set's application
+ * may have written them with a second producer, and the logs do not show that.
  */
-async function topicsThatDropTransactions(
-  { desired, destination, clock, runtime }: DecisionParts,
-  mirrors: readonly MirrorRecord[],
+async function topicsThatMayDropOutput(
+  context: DecisionParts,
+  linkId: Uuid,
+  set: ConsistencySet,
+  { isDryRun }: { readonly isDryRun: boolean },
 ): Promise<string[]> {
-  const untilMs = clock.monotonicMs() + READ_MS
-  const mayDrop = async (record: MirrorRecord): Promise<boolean> => {
-    if (hasStopped(record)) return Boolean(record.cutEnding?.exportedRecords)
+  const { desired, clock, runtime } = context
+  if (set.groups.length === 0) return []
+  const ends = runtime(linkId)?.sets.tracker(set.name).outside.endsAfterCut(set)
+  const keepsAll = async (record: MirrorRecord): Promise<boolean> => {
+    if (hasStopped(record)) return !record.cutEnding
     const cut = cutOfMirror(desired, record)
-    if (!cut || cut.phase === 'abandoned') return false
-    const committers = runtime(cut.linkId)?.sets.tracker(cut.set).committers
-    const isOther = ({ producerId }: { readonly producerId: bigint }): boolean => !committers?.has(String(producerId))
-    const findings = await mapAll([...record.startOffsets.keys()], async partition => {
-      const log = await destination.openLog(record.topicId, partition)
-      const { logEndOffset, visibleEnd = logEndOffset } = log.state()
-      for await (const { headers } of tailFrom(log, visibleEnd))
-        if (headers.filter(isTransactional).some(isOther) || clock.monotonicMs() > untilMs) return true
-      return log.openTransactions().some(isOther)
-    })
-    return findings.includes(true)
+    if (cut?.phase !== 'cut') return false
+    // A busy set always hides records, which its next cuts include. Every drill would warn of them.
+    if (isDryRun && clock.nowMs() - cutTimeOf(context, cut) < LATE_MS) return true
+    const kept = topicInCut(cut, record)?.partitions ?? []
+    const isCovered = ends
+      ?.get(record.sourceTopic)
+      ?.every(({ offset }, partition) => kept[partition]?.aborts === 0 && kept[partition].end >= offset)
+    return isCovered === true && typeof (await openAtCut(context, cut, record)) !== 'string'
   }
-  const members = mirrors.filter(record => setOfMirror(desired, record))
-  const findings = await Promise.all(members.map(record => within(mayDrop(record), clock, READ_MS).catch(() => true)))
-  return members.filter((_, index) => findings[index]).map(({ sourceTopic }) => sourceTopic)
+  const others = desired
+    .mirrorsOf(linkId)
+    .filter(record => !selectsTopic(set, record.sourceTopic) && setOfMirror(desired, record))
+  const findings = await Promise.all(others.map(record => within(keepsAll(record), clock, READ_MS).catch(() => false)))
+  return others.filter((_, index) => !findings[index]).map(({ sourceTopic }) => sourceTopic)
 }
 
 /** The first set of a request that would not fail over exactly once, unless its failover was accepted before. */
