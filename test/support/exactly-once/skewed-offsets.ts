@@ -14,6 +14,8 @@ const HEADER_BYTES = 9
 
 export class SkewedOffsets {
   isOn = false
+  /** Each ListOffsets response waits for it, so that an application can work between any two readings. */
+  beforeResponse: (() => Promise<void>) | undefined
   readonly #brokerPort: number
   readonly #random: Random
   readonly #sockets: Socket[] = []
@@ -26,7 +28,9 @@ export class SkewedOffsets {
 
   /** Repeats a ListOffsets request after a pause, and takes each partition from one of the two responses. */
   readonly amend: Amend = async (request, response) => {
-    if (!this.isOn || request.readInt16BE(4) !== ListOffsetsApi.key) return response
+    if (request.readInt16BE(4) !== ListOffsetsApi.key) return response
+    await this.beforeResponse?.()
+    if (!this.isOn) return response
     const version = request.readInt16BE(6)
     const decoded = (frame: Buffer) => ListOffsetsResponse.decode(frame.subarray(HEADER_BYTES), version)
     await delay(SKEW_MS_MAX * this.#random())
