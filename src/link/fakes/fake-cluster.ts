@@ -57,6 +57,8 @@ export class FakeCluster {
   readonly triedAcls: string[] = []
   /** False for a destination that can neither truncate a log nor take over a topic. */
   canTruncate = true
+  /** If set, the cluster takes topics over as a client does, and these producers have an open transaction in each. */
+  openProducers: ReadonlySet<bigint> | undefined
   /** Of logs that are made from now on. */
   stampsEpochs = false
   /** Names of topics whose logs cannot be looked at now. */
@@ -199,6 +201,10 @@ export class FakeCluster {
       removeReplaced: async ({ name }, evidence) => {
         checkReplacement(name, evidence)
         await process.effect('delete topic', () => this.deleteTopic(name))
+      },
+      get adoption() {
+        const { openProducers: open } = cluster
+        return open && { refusal: async () => undefined, pendingTransactions: async () => open, adopt: async () => {} }
       },
       get transfer() {
         return cluster.fence.isExternal ? fence : undefined

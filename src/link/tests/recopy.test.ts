@@ -1,6 +1,6 @@
 /** Restores that cannot truncate: a topic resumes at its end, or is replaced by a new mirror after an export. */
 
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
@@ -359,4 +359,20 @@ test('a recopy exports the records that it can truncate instead', async t => {
   await restore(fixture, { recopy: true })
   await fixture.pass(2000)
   deepEqual([fixture.east.status('orders'), fixture.east.exports.length], ['ACTIVE', 2])
+})
+
+test('a recopy waits for a transaction that a coordinator knows, and replaces an equal log in which one hangs', async t => {
+  const fixture = await failedOver(t, 0)
+  const { cluster } = fixture.east
+  const topicId = idOf(fixture)
+  const fence = () => restore(fixture, { recopy: true, awaitExport: true })
+  cluster.openProducers = new Set([7n])
+  cluster.coordinator = () => ({ aborted: 0, ending: 1 })
+  match((await fence())?.errorMessage ?? '', /open transactions of the producer ids 7/)
+  cluster.coordinator = () => ({ aborted: 0, ending: 0 })
+  const row = await restore(fixture, { recopy: true, exported: exportOf(await fence()) })
+  await fixture.pass(2000)
+  equal(row?.errorMessage, null)
+  notEqual(idOf(fixture), topicId)
+  deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
 })

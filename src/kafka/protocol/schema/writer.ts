@@ -1,3 +1,4 @@
+/** Growing output for Kafka's primitive encodings; called by compiled encoders and by hand-written record frames. */
 import { EncodeError } from './codec-errors.ts'
 import { writeUuid } from './recent-uuids.ts'
 
