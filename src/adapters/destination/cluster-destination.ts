@@ -84,8 +84,7 @@ const DISK_SLOTS = 32
 /** The periodic tasks read a dozen configs of every mirror. This is valid while the image's topics and configs stay. */
 interface ConfigCache {
   readonly image: MetadataImage
-  readonly defaults: Map<string, string | null>
-  readonly topics: Map<Uuid, Map<string, DestinationTopicConfig>>
+  readonly overrides: Map<Uuid, ReadonlyMap<string, string>>
 }
 
 type TopicRequest = Parameters<DestinationAdmin['createTopic']>[0]
@@ -101,6 +100,8 @@ export abstract class ClusterDestination implements ImageSubscriber {
   readonly #alterGroupConfigs: ReturnType<typeof configRequests>
   readonly #options: ClusterDestinationOptions
   #cache: ConfigCache | undefined
+  /** Valid for one image only, because a joined node's file follows the Kafka brokers. */
+  #defaults: { readonly image: MetadataImage; readonly values: Map<string, string | null> } | undefined
   readonly #diskSlots = new ByteBudget(DISK_SLOTS)
   readonly #listeners = new Set<() => void>()
 
@@ -175,7 +176,9 @@ export abstract class ClusterDestination implements ImageSubscriber {
   }
 
   defaultTopicConfig(key: string): string | null | undefined {
-    const { image, defaults } = this.#configs()
+    const { image } = this.#options.controller
+    if (this.#defaults?.image !== image) this.#defaults = { image, values: new Map() }
+    const defaults = this.#defaults.values
     const config = defaults.has(key) ? undefined : topicConfigs.get(key)
     const { brokerId, file } = this.#options
     if (config) defaults.set(key, effectiveTopicConfig(config, configLayers(image, { brokerId, file })) ?? null)
@@ -185,21 +188,19 @@ export abstract class ClusterDestination implements ImageSubscriber {
   #configs(): ConfigCache {
     const { image } = this.#options.controller
     if (this.#cache?.image.configs !== image.configs || this.#cache.image.topics !== image.topics)
-      this.#cache = { image, defaults: new Map(), topics: new Map() }
+      this.#cache = { image, overrides: new Map() }
     return this.#cache
   }
 
   topicConfig(topicId: Uuid, key: string): DestinationTopicConfig | undefined {
-    const { image, topics } = this.#configs()
-    const known = topics.get(topicId)?.get(key)
-    if (known) return known
-    const name = image.topics.get(topicId)?.name
+    const { image, overrides } = this.#configs()
+    const name = overrides.has(topicId) ? undefined : image.topics.get(topicId)?.name
+    if (name !== undefined) overrides.set(topicId, configOverrides(image, { type: ConfigResourceType.TOPIC, name }))
+    const ofTopic = overrides.get(topicId)
     const inherited = this.defaultTopicConfig(key)
-    if (name === undefined || inherited === undefined) return undefined
-    const override = configOverrides(image, { type: ConfigResourceType.TOPIC, name }).get(key)
-    const config = { value: override ?? inherited, overridden: override !== undefined, inherited }
-    topics.set(topicId, (topics.get(topicId) ?? new Map()).set(key, config))
-    return config
+    if (!ofTopic || inherited === undefined) return undefined
+    const override = ofTopic.get(key)
+    return { value: override ?? inherited, overridden: override !== undefined, inherited }
   }
 
   async alterTopicConfigs(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void> {
