@@ -1,7 +1,7 @@
 /** `lockstep tail produce` */
 import { resolve } from 'node:path'
 import type { CommandAction } from '../cli/command-row.ts'
-import { assertOneOrigin, filesOfOneExport } from '../cli/commands/tail/export-layout.ts'
+import { filesOfOneExport } from '../cli/commands/tail/export-layout.ts'
 import { type ExportedRecords, openExport } from '../cli/commands/tail/exported-records.ts'
 import type { CommandContext } from '../cli/context.ts'
 import { Interrupted, PartlyFailed } from '../cli/failure.ts'
@@ -40,7 +40,6 @@ export const produceTails: CommandAction<Options> = async (context, args, option
   const paths = (await Promise.all(args.map(filesOfOneExport))).flat()
   const files: ExportedRecords[] = []
   for (const path of new Map(paths.map(given => [resolve(given), given])).values()) files.push(await openExport(path))
-  assertOneOrigin(files.map(({ origin }) => origin))
   // Within one export, history precedes the stranded records. The names of later exports sort after earlier ones.
   files.sort((a, b) => resolve(a.path).localeCompare(resolve(b.path), 'en', { numeric: true }))
   const choices = {

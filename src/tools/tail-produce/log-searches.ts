@@ -1,5 +1,6 @@
 /** What `lockstep tail produce` reads from partitions: whether a batch has arrived, and what an export shares with one. */
 
+import { hash } from 'node:crypto'
 import type { ProducerStamp } from '../../adapters/destination/client/records/stamp-batch.ts'
 import type { Producer } from '../../kafka/client/transaction-requests.ts'
 import { type BatchHeader, isControl } from '../../kafka/protocol/batches/batch-header.ts'
@@ -137,6 +138,29 @@ export async function mirroredOffsets(
     if (record ? record.isHidden : mayBeAborted(transaction)) uncommitted.add(offset)
   }
   return offset => offset < common && !uncommitted.has(offset)
+}
+
+const hashOf = ({ content }: RawRecord): string => hash('sha256', content, 'base64url').slice(0, 16)
+
+/**
+ * Resolves to a test for the records, with their origin header, that the partition has without a journal entry. A
+ * cluster's export is usually produced to the other cluster, whose journal stays there while the records are mirrored back.
+ */
+export async function mirroredBack(
+  cluster: HostCluster,
+  place: Place,
+  { origin }: ExportFile,
+): Promise<(record: RawRecord) => boolean> {
+  const { clusterId, topicId } = origin
+  if (topicId === undefined || (await cluster.kafka.pool.metadata([], {})).clusterId !== clusterId) return () => false
+  const [start, end] = [await offsetOf(cluster, place, 'earliest'), await offsetOf(cluster, place, 'latest')]
+  const isContinued = place.topic === origin.topic && origin.fromOffset <= end
+  const from = isContinued ? Math.max(start, origin.fromOffset) : start
+  const found = new Set<string>()
+  for await (const { buffer, header } of batchesUpTo(cluster, place, { from, end, fence: undefined }))
+    for (const record of isControl(header) ? [] : rawRecordsIn(buffer, header))
+      if (record.content.includes(topicId)) found.add(hashOf(record))
+  return record => found.has(hashOf(record))
 }
 
 interface FetchedRecords {

@@ -6,7 +6,7 @@ import { checkTargets, type Target, type TargetOptions } from './check-targets.t
 import { batchOf, type ExportFile, type OutgoingRecord, recordGroups } from './export-file.ts'
 import { BatchRefused, FencedProducer, nameOf } from './fenced-producer.ts'
 import { createJournal, type Entry, JOURNAL, Journal } from './journal.ts'
-import { mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
+import { mirroredBack, mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
 
 export interface ProduceOptions extends TargetOptions {
   readonly dryRun: boolean
@@ -54,7 +54,7 @@ export async function produceExports(
 class Run {
   readonly #cluster: HostCluster
   readonly #options: ProduceOptions
-  readonly #mirrored = new Map<Target, (offset: number) => boolean>()
+  readonly #mirrored = new Map<Target, (record: OutgoingRecord) => boolean>()
   /** The journal entries of all attempts, by id. */
   readonly #sent = new Map<string, { readonly target: Target; readonly records: number }>()
   #failingSinceMs: number | undefined
@@ -96,7 +96,9 @@ class Run {
     }
     const results = new Map<Target, Produced>()
     for (const target of targets) {
-      this.#mirrored.set(target, await mirroredOffsets(this.#cluster, target, target.file, this.#options.except))
+      const isShared = await mirroredOffsets(this.#cluster, target, target.file, this.#options.except)
+      const isBack = await mirroredBack(this.#cluster, target, target.file)
+      this.#mirrored.set(target, record => isShared(record.offset) || isBack(record))
       results.set(target, await this.#pass(journal, target, async () => {}))
     }
     const unfinished = targets.filter(target => results.get(target)?.produced !== 0 || unsettled.has(nameOf(target)))
@@ -137,7 +139,7 @@ class Run {
       const missing: OutgoingRecord[] = []
       for (const record of group) {
         if (this.#skips(record)) continue
-        const state = isMirrored?.(record.offset) ? 'written' : states.get(record.digest)
+        const state = isMirrored?.(record) ? 'written' : states.get(record.digest)
         if (state === undefined) missing.push(record)
         else if (state === 'written') result.present++
         else {

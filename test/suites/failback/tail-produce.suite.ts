@@ -1,8 +1,10 @@
 /** `lockstep tail produce` against a standalone node, whose log is read from its disk. */
-import { readFile } from 'node:fs/promises'
+import { deepEqual } from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { after, before } from 'node:test'
+import { after, before, test } from 'node:test'
 import { Partitioners } from 'kafkajs'
+import { descriptionOf, descriptionPath } from '../../../src/cli/commands/tail/export-layout.ts'
 import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
@@ -12,17 +14,24 @@ import { HoldingProxy } from '../../support/hostile/holding-proxy.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { administer } from '../../support/scenarios/peers-fixture.ts'
-import { type ReadRecord, type TailSite, TIME_MS, tailProduceTests } from '../../support/scenarios/tail-produce.ts'
+import {
+  batch,
+  exportOf,
+  type ReadRecord,
+  type TailSite,
+  TIME_MS,
+  tailProduce,
+  tailProduceTests,
+} from '../../support/scenarios/tail-produce.ts'
 
 const opened = new Opened()
 let site: TailSite
+let node: LockstepNode
 
 before(async () => {
   const [port = 0] = await freePorts(1)
   const bootstrap = `127.0.0.1:${port}`
-  const node = await opened.add(
-    LockstepNode.start({ properties: { 'advertised.listeners': `PLAINTEXT://${bootstrap}` } }),
-  )
+  node = await opened.add(LockstepNode.start({ properties: { 'advertised.listeners': `PLAINTEXT://${bootstrap}` } }))
   site = {
     bootstrap,
     proxy: await opened.add(HoldingProxy.start(port, Number(node.bootstrap.split(':').at(-1)))),
@@ -65,3 +74,23 @@ async function readFromDisk(node: LockstepNode, topic: string, partition: number
 }
 
 tailProduceTests(() => site)
+
+test('the cluster that made an export recognizes its records without a journal, as after they were mirrored back', async () => {
+  await site.createTopic('back')
+  await site.write('back', ['common'])
+  const exportBy = async (clusterId: string, values: string[]) => {
+    const path = await exportOf(site.exportDirectory, 'back', [batch(1, values)])
+    const origin = { clusterId, topicId: `of-${clusterId}`, topic: 'back', partition: 0, fromOffset: 1 }
+    await writeFile(descriptionPath(path), descriptionOf({ ...origin, toOffset: 1 + values.length }))
+    return path
+  }
+  deepEqual((await tailProduce(site.bootstrap, [await exportBy(node.clusterId, ['a', 'b'])])).counts, [[2, 0, 0]])
+  await administer({ node }, admin => admin.deleteTopics({ topics: ['__lockstep_tail_produced'] }))
+  const both = [await exportBy(node.clusterId, ['a', 'b', 'c']), await exportBy('other', ['d'])]
+  deepEqual((await tailProduce(site.bootstrap, both)).counts, [
+    [1, 2, 0],
+    [1, 0, 0],
+  ])
+  const values = (await site.read('back')).map(({ value }) => value)
+  deepEqual(values, ['common', 'a', 'b', 'c', 'd'])
+})

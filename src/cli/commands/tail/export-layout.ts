@@ -57,21 +57,6 @@ export async function filesOfOneExport(path: string): Promise<string[]> {
   return files
 }
 
-/**
- * A cluster knows only the records that were written back to itself. If both clusters have exported a topic, the earlier
- * export was meant for the other cluster, and its records would be written twice.
- */
-export function assertOneOrigin(origins: readonly Pick<ExportOrigin, 'topic' | 'clusterId'>[]): void {
-  for (const [topic, same] of Map.groupBy(origins, ({ topic }) => topic)) {
-    const clusters = [...new Set(same.flatMap(({ clusterId }) => clusterId ?? []))]
-    if (clusters.length > 1)
-      throw new Error(
-        `the files of ${topic} are from the failbacks of different clusters (${clusters.join(', ')}), so some records ` +
-          'may have been written before. Name only the directory of the export that you want to write back',
-      )
-  }
-}
-
 export async function readOrigin(path: string): Promise<ExportOrigin> {
   const absolute = resolve(path)
   const topic = DIRECTORY.exec(basename(dirname(dirname(absolute))))?.[1]
