@@ -114,7 +114,7 @@ export class SourceGroups {
         this.#lister.describableGroup ??= groupId
         offsets.set(groupId, await storedOffsets(groupId, read(nodeId, groupId)))
       } catch (error) {
-        failures.set(groupId, sourceErrorOf(error))
+        failures.set(groupId, await this.#pool.withUser(sourceErrorOf(error)))
       }
     })
     await abortable(Promise.all(reads), signal)

@@ -58,7 +58,8 @@ export class KafkaClient {
       requestTimeoutMs,
       remote: this.pool.remote,
     })
-    this.timeout = new ApiTimeout({ clock, timeoutMs: settings.apiTimeoutMs, remote: this.pool.remote })
+    const explain = (error: SourceError) => this.pool.withUser(error)
+    this.timeout = new ApiTimeout({ clock, timeoutMs: settings.apiTimeoutMs, remote: this.pool.remote, explain })
     this.#metadata = mergingNames((names, signal) => this.pool.metadata(names, { signal, withPermissions: true }))
   }
 

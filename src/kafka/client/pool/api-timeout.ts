@@ -6,12 +6,16 @@ import { durationText } from '../../../core/duration-text.ts'
 import { SourceError } from '../../../core/vocabulary/source-error.ts'
 import { sourceErrorOf } from '../source-error-of.ts'
 
+type Explain = (error: SourceError) => Promise<SourceError>
+
 export class ApiTimeout {
   readonly #clock: Clock
   readonly #timeoutMs: number
   readonly #remote: string
+  readonly #explain: Explain | undefined
 
-  constructor(options: { clock: Clock; timeoutMs: number; remote?: string | undefined }) {
+  constructor(options: { clock: Clock; timeoutMs: number; remote?: string | undefined; explain?: Explain }) {
+    this.#explain = options.explain
     this.#clock = options.clock
     this.#timeoutMs = options.timeoutMs
     this.#remote = options.remote ?? 'source'
@@ -29,7 +33,8 @@ export class ApiTimeout {
       return await query(over.signal)
     } catch (error) {
       signal?.throwIfAborted()
-      throw sourceErrorOf(error)
+      const failure = sourceErrorOf(error)
+      throw this.#explain && failure.failure === 'authorization' ? await this.#explain(failure) : failure
     } finally {
       timer.cancel()
       cancel()

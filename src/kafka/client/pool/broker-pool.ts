@@ -122,6 +122,14 @@ export class BrokerPool {
     return this.#security.userNames()
   }
 
+  /** Adds the user and the cluster to a denial. After a switch, "source" and "destination" do not identify them. */
+  async withUser(error: SourceError): Promise<SourceError> {
+    if (error.failure !== 'authorization') return error
+    const [user] = await this.userNames().catch(() => [])
+    const who = ` (${user === undefined ? '' : `user "${user}" `}at ${this.#options.settings.bootstrapServers[0]})`
+    return error.message.includes(who) ? error : new SourceError(error.failure, error.message + who, { cause: error })
+  }
+
   /** When the pool's certificate or trust store expires. Undefined if it has neither. */
   async certificateExpiryMs(): Promise<number | undefined> {
     return expiryMsOf((await this.#security.forConnection()).tls?.options)
