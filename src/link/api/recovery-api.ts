@@ -8,6 +8,8 @@ export interface RecoveryPointView {
   readonly objectiveMs: number | null
   /** The first few mirror topics that keep the recovery point from advancing. */
   readonly heldBackBy: readonly string[]
+  /** The recovery point does not advance, because the offset sync fails for a group. */
+  readonly awaitsGroups?: true
   /** Why the last round could not read the source's end offsets. */
   readonly error: string | null
 }

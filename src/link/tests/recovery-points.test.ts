@@ -515,6 +515,20 @@ test('a link shows the age of its recovery point, what holds it back, and a miss
   deepEqual(shown(), [20, [], undefined])
 })
 
+test('the recovery point ages while a group cannot be read, although the mirrors keep up', async () => {
+  const fixture = await RecoveryFixture.start({ 'recovery.point.objective.ms': '90000' })
+  const ageSeconds = () => Math.round((fixture.engine.describeLink('west').recoveryPoint?.ageMs ?? Number.NaN) / 1000)
+  fixture.source.offlineGroups.add('billing')
+  fixture.work(1)
+  await fixture.pass(100)
+  equal(ageSeconds(), 105)
+  const missed = fixture.engine.describeLink('west').health.reasons.at(-1)
+  match(missed?.message ?? '', /1 min 45 s old.*The offset sync fails for at least one group$/)
+  fixture.source.offlineGroups.clear()
+  await fixture.pass(10)
+  ok(ageSeconds() <= 10)
+})
+
 test('the age is unknown while a mirror is in its first copy', async () => {
   const fixture = await RecoveryFixture.start()
   fixture.source.addTopic('refunds', 1)

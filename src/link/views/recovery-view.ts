@@ -31,25 +31,32 @@ export function recoveryPointView(
       .filter(record => isFollowedProgress(runtime.configs, record) && !isFollowing(record) && !isStopping(record)),
   ]
   const heldBackBy = [...new Set([...lagging, ...uncovered.map(({ mirrorTopic }) => mirrorTopic)])].sort()
-  const timeMs = pointMs === 0 || uncovered.length > 0 ? undefined : pointMs
+  const syncedMs = runtime.groupStates.syncedUpTo(pointMs)
+  const timeMs = syncedMs === 0 || uncovered.length > 0 ? undefined : syncedMs
   return {
     timeMs: timeMs ?? null,
     ageMs: timeMs === undefined ? null : Math.max(0, Math.round(clock.nowMs() - timeMs)),
     objectiveMs: runtime.configs.value(OBJECTIVE_KEY) ?? null,
     heldBackBy: heldBackBy.slice(0, NAMED_TOPICS_MAX),
+    ...(syncedMs < pointMs && { awaitsGroups: true }),
     error: runtime.task('RecoveryPoints')?.errors[0]?.message ?? null,
   }
 }
 
 /** Undefined unless the link states an objective and is not known to meet it. */
-export function missedObjective({ ageMs, objectiveMs, heldBackBy, error }: RecoveryPointView): string | undefined {
+export function missedObjective(point: RecoveryPointView): string | undefined {
+  const { ageMs, objectiveMs, heldBackBy, awaitsGroups, error } = point
   if (objectiveMs === null || (ageMs !== null && ageMs <= objectiveMs)) return undefined
   const age = ageMs === null ? 'there is no recovery point yet' : `the recovery point is ${durationText(ageMs)} old`
   const sentences = [
     `${age}, and the objective is ${durationText(objectiveMs)}`,
     heldBackBy.length > 0 &&
       `Check the lag and the open transactions of the mirrors that hold it back: ${listed(heldBackBy)}`,
-    heldBackBy.length === 0 && error === null && 'It advances once per consumer.offset.sync.ms, which must be lower',
+    awaitsGroups && 'The offset sync fails for at least one group',
+    heldBackBy.length === 0 &&
+      error === null &&
+      !awaitsGroups &&
+      'It advances once per consumer.offset.sync.ms, which must be lower',
     error !== null && `The source's end offsets cannot be read: ${error}`,
   ]
   return sentences.filter(Boolean).join('. ')

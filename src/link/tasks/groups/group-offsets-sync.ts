@@ -66,10 +66,16 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   const onOffsets = (offsets: SourceGroupOffsets['offsets']): void => {
     configs = syncConfigs(parts, offsets, topics)
   }
+  const startMs = Math.floor(parts.clock.nowMs())
+  const noteRound = (isComplete: boolean): void => {
+    if (topics.topicType === 'LOCAL_MIRROR' && !parts.stable) states.noteRound(kind, startMs, { isComplete })
+  }
   const found = await groupsToSync(parts, topics, { sequence, knownGroups, onOffsets }).catch(error => {
+    noteRound(false)
     for (const row of outdated()) states.set({ ...row, readProblem: `the last sync failed: ${messageOf(error)}` })
     throw error
   })
+  if (found.lacksGroups) noteRound(false)
   if (found.isMissing)
     states.missing.set(
       kind,
@@ -92,6 +98,7 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   await inWaves(ready, write)
   for (const error of await configs) if (!isFailover) errors.push(error)
   await inWaves(waiting, write)
+  noteRound(!found.lacksGroups && writeProblems.size === 0)
   const deleted: GroupOffsetStatus[] = []
   for (const row of outdated()) {
     const problem = found.problemOf(row) ?? writeProblems.get(row.group)

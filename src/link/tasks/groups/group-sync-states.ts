@@ -56,6 +56,8 @@ export class GroupSyncStates {
   readonly missing = new Map<GroupKind, string>()
   /** Offsets that were written, and offsets that were skipped, by state. Each counts once per round. */
   readonly counts = { synced: 0, skipped: new Map<string, number>() }
+  /** By kind, when the last round that synced every group began, and the first round since then that did not. */
+  readonly #rounds = new Map<GroupKind, { readonly completeMs?: number; readonly failedMs?: number }>()
   readonly #groups = new Map<string, Map<string, GroupOffsetStatus>>()
   #sequence = 0
 
@@ -73,8 +75,24 @@ export class GroupSyncStates {
   clear(): void {
     this.#groups.clear()
     this.#firstCommits.clear()
+    this.#rounds.clear()
     this.endsAtSync.clear()
     this.configs.clear()
+  }
+
+  noteRound(kind: GroupKind, startMs: number, { isComplete }: { readonly isComplete: boolean }): void {
+    this.#rounds.set(kind, isComplete ? { completeMs: startMs } : { failedMs: startMs, ...this.#rounds.get(kind) })
+  }
+
+  /**
+   * The time up to which this cluster has every group offset, at most `pointMs`, or 0 if it is unknown. The mirrors
+   * reach new recovery points even while a group cannot be read or written.
+   */
+  syncedUpTo(pointMs: number): number {
+    const limits = [...this.#rounds.values()].flatMap(({ completeMs = 0, failedMs = pointMs }) =>
+      failedMs < pointMs ? completeMs : [],
+    )
+    return Math.min(pointMs, ...limits)
   }
 
   /** Numbers a read of the source. Rounds can overlap, and the result of an earlier read must never win. */

@@ -37,6 +37,8 @@ interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'unverifi
   readonly errors: TaskError[]
   /** True if the source has no groups of this kind, or does not report their offsets. */
   readonly isMissing: boolean
+  /** True if a selected group could not be listed or read. */
+  readonly lacksGroups: boolean
   /** Why a group's offsets in a topic are unknown. If there is no problem, an absent offset does not exist. */
   problemOf(row: { readonly sourceGroup: string; readonly topic: string }): string | undefined
 }
@@ -64,7 +66,7 @@ export async function groupsToSync(
   const stable =
     parts.stable && kind !== shareGroupKind ? await readStableOffsets(parts, groupIds, parts.stable) : undefined
   const found = stable ?? (await kind.atSource(source, groupIds, signal))
-  if (!found) return { groups: [], errors: [], isMissing: true, problemOf: () => undefined }
+  if (!found) return { groups: [], errors: [], isMissing: true, lacksGroups: false, problemOf: () => undefined }
   const hasChanged = parts.states.activity.observe(clock, found.offsets)
   const read = {
     sequence,
@@ -103,6 +105,7 @@ export async function groupsToSync(
       ...failed.values(),
     ],
     isMissing: false,
+    lacksGroups: problem !== undefined || found.failures.size > 0,
     ...(stable && { unstable: stable.unstable, unverified: stable.unverified }),
     problemOf: ({ sourceGroup, topic }) =>
       confirmed.names.has(topic)

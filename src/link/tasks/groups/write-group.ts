@@ -121,7 +121,7 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   for (const offset of plan.peers) report(offset, syncedByPeer)
   for (const offset of plan.conflicts)
     report(offset, {
-      ...conflict(offset, offset.here),
+      ...conflict(offset, offset.here, found.hasMembers),
       rewind: found.hasMembers ? undefined : rewindOf(offset, offset.here),
     })
   if (result.kind === 'committed') for (const offset of renewals) report(offset, { ...held(offset), write: 'renewal' })
@@ -163,12 +163,10 @@ const syncedByPeer: Outcome = {
     'to sync all its offsets back',
 }
 
-function conflict({ offset }: WantedOffset, here: number): Outcome {
+function conflict({ offset }: WantedOffset, here: number, hasMembers: boolean): Outcome {
   const value = here === offset ? 'different commit metadata' : `offset ${here}`
-  return {
-    state: 'CONFLICT',
-    reason: `the group has ${value} here, which this link did not write; adopt the group to overwrite it`,
-  }
+  const remedy = `${hasMembers ? 'stop its members here, and ' : ''}adopt the group to overwrite it`
+  return { state: 'CONFLICT', reason: `the group has ${value} here, which this link did not write; ${remedy}` }
 }
 
 function reporter(
