@@ -27,3 +27,12 @@ test('a finding names only the topics that it is about', () => {
     ['orders: Reset billing.', 'The topic clicks has no mirror.', 'All topics: The source does not respond.'],
   )
 })
+
+test('an outage is one finding, and the same codes stay while the source responds', () => {
+  const unread = { NOT_COMPARED: 'No groups.', ACCESS_UNKNOWN: 'No ACLs.' }
+  const health_reasons = [{ code: 'SOURCE_UNAVAILABLE', message: 'connection refused' }] as never
+  const lost = { ...rowOf('orders', { ...unread, LAG_OUTDATED: 'No response.' }), health_reasons }
+  const findings = (row: AlterRow) => failoverSummary([row]).risks.map(({ full }) => full)
+  deepEqual(findings(lost), ['orders: No response.'])
+  deepEqual(findings(rowOf('orders', unread)), ['No groups.', 'No ACLs.'])
+})

@@ -27,6 +27,8 @@ const NAMES_MAX = 2
 const NAME_LENGTH_MAX = 30
 /** These precede every warning. */
 const ERRORS: readonly string[] = ['REFUSED', 'UNFINISHED']
+/** While the source does not respond, these say only that it could not be read. LAG_OUTDATED stands for them. */
+const OF_OUTAGE = ['SOURCE_UNAVAILABLE', 'NOT_COMPARED', 'ACCESS_UNKNOWN', 'GROUP_CONFIGS_UNKNOWN']
 
 export function failoverSummary(rows: readonly AlterRow[]): FailoverSummary {
   const accepted = rows.filter(row => !row.error_code)
@@ -156,6 +158,7 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
     ]
   })
   const causes = Map.groupBy(findings, ({ code }) => code)
+  if (causes.has('LAG_OUTDATED') && causes.has('SOURCE_UNAVAILABLE')) for (const code of OF_OUTAGE) causes.delete(code)
   const rank = (code: string): number =>
     ERRORS.includes(code) ? ERRORS.indexOf(code) - ERRORS.length : (warningRowOf(code)?.rank ?? USUAL_RANK)
   return [...causes]

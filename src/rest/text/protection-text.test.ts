@@ -65,3 +65,9 @@ test('a lost source ends the protection before any mirror has noticed it', () =>
   const link = linkWith(['LINK_ERROR'], { link_error: 'BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR' })
   deepEqual([codesOf(link), protectionOf(causesOf(link, []))], [['SOURCE_UNAVAILABLE'], 'NOT_PROTECTED'])
 })
+
+test("the nodes' refused password is one cause", () => {
+  const refused = { ...NODE, health: 'UNHEALTHY', health_message: 'refused', credentials_error: 'refused' }
+  deepEqual(codesOf(linkWith(['CREDENTIALS_REFUSED', 'TASK_FAILING']), [refused]), ['CREDENTIALS_REFUSED'])
+  deepEqual(codesOf(linkWith([]), [NODE, refused]), ['NODE_UNHEALTHY'])
+})

@@ -42,7 +42,7 @@ const CAUSES_OF_EFFECT: Readonly<Record<string, readonly string[]>> = {
   SOURCE_UNAVAILABLE: ['LINK_FAILED'],
   LINK_ERROR: OUTAGES,
   BOOTSTRAP_UNREACHABLE: OUTAGES,
-  TASK_FAILING: OUTAGES,
+  TASK_FAILING: [...OUTAGES, 'CREDENTIALS_REFUSED'],
   COMPARISON_FAILING: OUTAGES,
   LAGGING: OUTAGES,
   IN_TRANSITION: ['RESTORE_UNFINISHED'],
@@ -52,7 +52,7 @@ const CAUSES_OF_EFFECT: Readonly<Record<string, readonly string[]>> = {
   RECOVERY_POINT_TOO_OLD: STALLS,
 }
 
-const countOf = ({ mirror_status_counts: counts }: LinkData, isCounted: (status: string) => boolean): number =>
+export const countOf = ({ mirror_status_counts: counts }: LinkData, isCounted: (status: string) => boolean): number =>
   counts.reduce((sum, { mirror_status: status, count }) => sum + (isCounted(status) ? count : 0), 0)
 
 /** False for a topic that has stopped mirroring, or that is only about to become a mirror. */
@@ -82,16 +82,21 @@ export const protectionOf = (causes: readonly Pick<Cause, 'protection'>[]): Prot
 /** What needs action on the cluster of this link and these nodes, the worst first. */
 export function causesOf(link: LinkData, nodes: readonly NodeData[]): Cause[] {
   const { health, reasons } = linkHealthOf(link)
+  const isRefused = reasons.some(({ code }) => code === 'CREDENTIALS_REFUSED')
   const all = [
     ...reasons.map(causeOf).map(cause => (cause.code === 'LINK_ERROR' ? withOutage(link, cause) : cause)),
     ...(health === undefined ? [UNREPORTED] : []),
     ...pauseOf(link),
     ...unfinishedRestore(link),
     ...missingRecoveryPoint(link),
-    ...nodeCauses(nodes),
+    ...nodeCauses(isRefused ? nodes.filter(node => !node.credentials_error) : nodes),
   ]
+  return worstFirst(withoutEffects(all))
+}
+
+export function withoutEffects<Each extends Pick<Cause, 'code'>>(all: readonly Each[]): Each[] {
   const codes = new Set(all.map(({ code }) => code))
-  return worstFirst(all.filter(({ code }) => !CAUSES_OF_EFFECT[code]?.some(cause => codes.has(cause))))
+  return all.filter(({ code }) => !CAUSES_OF_EFFECT[code]?.some(cause => codes.has(cause)))
 }
 
 export const worstFirst = <Each extends Pick<Cause, 'protection'>>(causes: readonly Each[]): Each[] =>

@@ -7,6 +7,7 @@ import { useEffect } from 'preact/hooks'
 import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
 import { endsAtCut } from '../../rest/text/consistency-text.ts'
+import { hadStopped } from '../../rest/text/failover-text.ts'
 import { call } from '../api/api-client.ts'
 import { mirrorActionPath } from '../api/paths.ts'
 import { isClientMode, links } from '../live/cluster-state.ts'
@@ -23,6 +24,8 @@ export interface ActionDialogProps {
   readonly link: string
   readonly action: string
   readonly topics: readonly string[]
+  /** Also selects the mirrors that are still being created, which would otherwise refuse the producers later. */
+  readonly isWholeLink?: boolean
   readonly close: () => void
 }
 
@@ -40,8 +43,8 @@ const isRecoveryOption = (flag: MirrorActionOption): boolean => RECOVERY_CHOICES
 
 const fallsBack = (row: AlterRow): boolean => Boolean(row.consistency) && !endsAtCut(row)
 
-export function ActionDialog({ link, action, topics, close }: ActionDialogProps) {
-  const { flags, dry, done, error, isLoading, act } = useAction(link, action, topics)
+export function ActionDialog({ link, action, topics, isWholeLink, close }: ActionDialogProps) {
+  const { flags, dry, done, error, isLoading, act } = useAction(link, action, isWholeLink ? undefined : topics)
   const isConfirmed = useSignal(false)
   const mayFallBack = useSignal(false)
   const isOfSets = action === 'failover' && hasSets(link)
@@ -154,7 +157,7 @@ function isResponding(link: string): boolean {
 }
 
 /** The answers to the dry run, again for each choice of flags, and to the verb itself. */
-function useAction(link: string, action: string, topics: readonly string[]) {
+function useAction(link: string, action: string, topics: readonly string[] | undefined) {
   const flags = useSignal<ReadonlySet<MirrorActionOption>>(new Set())
   const dry = useSignal<readonly AlterRow[] | undefined>(undefined)
   const done = useSignal<readonly AlterRow[] | undefined>(undefined)
@@ -163,7 +166,7 @@ function useAction(link: string, action: string, topics: readonly string[]) {
   const loadInto = async (into: typeof dry, isDry: boolean, more: readonly MirrorActionOption[] = []) => {
     const requested = flags.peek()
     const body = {
-      mirror_topic_names: topics,
+      ...(topics ? { mirror_topic_names: topics } : { mirror_topic_name_pattern: '.*' }),
       ...Object.fromEntries([...requested, ...more].map(flag => [mirrorActionOptions[flag].field, true])),
     }
     const query = { validate_only: isDry ? 'true' : undefined }
@@ -173,7 +176,7 @@ function useAction(link: string, action: string, topics: readonly string[]) {
     error.value = undefined
     try {
       const { data } = await call<AlterMirrorsResponse>('POST', mirrorActionPath(link, action), { query, body })
-      if (isWanted()) into.value = data
+      if (isWanted()) into.value = topics ? data : data.filter(row => !hadStopped(row))
     } catch (problem) {
       if (isWanted()) error.value = problem
     }

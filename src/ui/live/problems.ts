@@ -10,6 +10,7 @@ import type { LinkHealthReason } from '../../rest/schemas/health.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { hasEnded } from '../../rest/text/cutover-text.ts'
 import { isCatchingUp, isProgress, linkHealthOf } from '../../rest/text/health-text.ts'
+import { withoutEffects } from '../../rest/text/protection-text.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { counted, statusWords } from '../text/numbers.ts'
 
@@ -67,7 +68,7 @@ export function linkStatus(link: LinkData): { readonly value: string; readonly t
 
 function linkProblems(link: LinkData): Problem[] {
   const { link_name: name } = link
-  const reasons = linkHealthOf(link).reasons.filter(reason => !isProgress(reason, link.catch_up))
+  const reasons = withoutEffects(linkHealthOf(link).reasons.filter(reason => !isProgress(reason, link.catch_up)))
   const errors = (link.tasks ?? [])
     .flatMap(task => task.errors)
     .filter(({ error_code }) => error_code !== 'SUPPRESSED_ERRORS')

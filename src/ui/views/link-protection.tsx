@@ -73,6 +73,7 @@ export function LinkProtection({ link }: { readonly link: LinkData }) {
           link={link.link_name}
           action="failover"
           topics={requested.value}
+          isWholeLink
           close={() => (requested.value = undefined)}
         />
       ) : null}
