@@ -37,7 +37,7 @@ export function failureText(error: unknown): string {
   const message = error instanceof RestFailure ? withFlags(error.message) : messageOf(error)
   const link = /^The cluster link doesn't exist: '(.*)'\.$/.exec(message)?.[1]
   const text = `Error: ${link === undefined ? message : `cluster link "${link}" not found`}\n`
-  if (error instanceof NodeUnreachable) return `${text}Hint: ${UNREACHABLE_HINT}\n`
+  if (error instanceof NodeUnreachable) return `${text}Hint: ${error.hint ?? UNREACHABLE_HINT}\n`
   return error instanceof RestFailure && error.hint ? `${text}Hint: ${withFlags(error.hint)}\n` : text
 }
 

@@ -201,6 +201,11 @@ const rows = {
     drill: 'WARNING',
     meaning: 'A restore or repair truncates more than the divergent records, or exports them.',
   },
+  STILL_WRITTEN: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'Within the last hour, clients have written to a topic that a restore makes read-only.',
+  },
   // Groups
   GROUPS_NOT_SYNCED: {
     scope: 'topic',

@@ -48,6 +48,7 @@ import { activityPeriodMs, type SourceActivity } from '../tasks/topics/source-ac
 import type { StrandedRecords } from '../tasks/topics/stranded-records.ts'
 import { syncTopicConfigs, type TopicConfigsSyncParts } from '../tasks/topics/topic-configs-sync.ts'
 import { watchdogPeriodMs, watchPartitions } from '../tasks/topics/watchdog.ts'
+import { WayBackCheck } from '../tasks/way-back-check.ts'
 import { groupOffsetsRound, groupUpkeepRound, remoteMirrorsRound } from './group-rounds.ts'
 
 /** The members of a link that its tasks use. */
@@ -306,15 +307,18 @@ function chainRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work
 
 function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   let knownSelection: string | undefined
-  return async () => {
+  const wayBack = new WayBackCheck(parts.clock)
+  return async signal => {
     const record = parts.desired.link(link.linkId)
     if (!record) return []
-    const errors = await checkPeer(parts, await link.status.newest(), record)
+    const view = await link.status.newest()
+    const errors = await checkPeer(parts, view, record)
     // After a switch, the primary's new topics need not wait for the next period.
     const selection = JSON.stringify(link.selection())
     if (selection !== knownSelection) link.task('AutoCreateMirror')?.start()
     knownSelection = selection
-    return errors
+    if (errors.length > 0 || view.kind !== 'read') return errors
+    return await wayBack.errors(link.source, view.contents.mirrorsOfLink(link.linkId), signal)
   }
 }
 

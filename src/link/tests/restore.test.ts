@@ -51,6 +51,41 @@ test('both sides of a bidirectional link have one id, and each finds the other',
   await fixture.stop()
 })
 
+test("the primary's half reports the peer's mirrors that it could not read after a switch", async () => {
+  const fixture = new PeerFixture()
+  await fixture.start()
+  for (const topic of ['orders', 'invoices', 'audit']) {
+    fixture.east.cluster.addTopic(topic, 1)
+    await fixture.west.engine.createMirror('twin', mirrorRequest(topic))
+  }
+  const reasonsAfterCheck = async () => {
+    await fixture.pass(11_000)
+    return fixture.east.engine.describeLink('twin').health.reasons.map(({ code, message }) => `${code} ${message}`)
+  }
+  deepEqual(await reasonsAfterCheck(), [])
+  fixture.west.asSource.unreadable.add('orders')
+  fixture.west.asSource.withoutRead.add('invoices')
+  match((await reasonsAfterCheck()).join(), /^TASK_FAILING .*could not read invoices, orders\. At the standby, grant/)
+  fixture.west.asSource.unreadable.clear()
+  fixture.west.asSource.withoutRead.clear()
+  deepEqual(await reasonsAfterCheck(), [])
+  await fixture.stop()
+})
+
+test('a dry run reports records that were written after the failover, for an hour', async () => {
+  const fixture = await diverged()
+  const isWritten = async () => {
+    const [row] = await restore(fixture.east, ['orders'], { validateOnly: true })
+    return row?.warnings?.some(({ code }) => code === 'STILL_WRITTEN') ?? false
+  }
+  equal(await isWritten(), false)
+  fixture.east.write('orders', batchAt(12, 1, { timeMs: fixture.clock.nowMs() }))
+  equal(await isWritten(), true)
+  fixture.clock.setWallClock(fixture.clock.nowMs() + 3_600_000)
+  equal(await isWritten(), false)
+  await fixture.stop()
+})
+
 test('a restored topic is cut to what both have, and follows', async () => {
   const fixture = await diverged()
   const [dry] = await restore(fixture.east, ['orders'], { validateOnly: true })

@@ -138,6 +138,7 @@ test('a switchover replaces a commit at the standby, and a repeated one does not
   match((await lockstep('status')).all, /1 group not synced.*lockstep group adopt billing --link twin/)
   const { result, topics } = await json('switchover --force --to west')
   deepEqual([result, topics.toSorted(), await committedAt(west)], ['COMPLETED', TOPICS, 4])
+  equal((await json('status')).protection, 'PROTECTED')
   equal((await json('switchover --force --to west')).result, 'UNCHANGED')
   await fill(west, 'orders', 'second')
   await protectedBy('east')
@@ -183,7 +184,9 @@ async function disasterAndReturn([lostName, keptName]: readonly ['east' | 'west'
   deepEqual([again.result, again.cluster_id, again.topics.length], ['COMPLETED', kept.node.clusterId, TOPICS.length])
   await fill(kept, 'orders', `after-${lostName}`)
   match((await lockstep('status')).all, new RegExp(`Protected NO Primary "${keptName}".*lockstep failback`))
-  equal((await lockstep('failback --force')).code, 4)
+  const early = await lockstep('failback --force')
+  equal(early.code, 4)
+  match(early.all, new RegExp(`Hint: start the Lockstep nodes of "${lostName}"`))
 
   await lost.node.start()
   await eventually(async () => deepEqual(await codesOf(), ['NO_STANDBY']))
@@ -208,6 +211,22 @@ test('a lost primary is one cause, and returns as the standby', () => disasterAn
 
 test('after a second disaster both clusters have failed over, and the later one stays the primary', () =>
   disasterAndReturn(['west', 'east']))
+
+test('after a test failover, a failback does not fence the cluster that the clients still use', async () => {
+  await json('failover --force')
+  await fill(fixture.east, 'orders', 'never-left')
+  const { code, all } = await eventually(async () => {
+    match((await lockstep('failback --dry-run')).all, /clients have written to orders on "east"/)
+    return await lockstep('failback --force')
+  })
+  equal(code, 2, all)
+  match(all, /only a test.*--standby west.*--standby east/)
+  await fill(fixture.east, 'orders', 'still-accepted')
+  await json('failback --force --standby west')
+  await protectedBy('west')
+  await assertEqualCopies()
+  ok((await valuesOf(fixture.west, 'orders')).includes('still-accepted 0 1'))
+})
 
 const selectsAll = {
   'auto.create.mirror.topics.enable': 'true',

@@ -20,6 +20,7 @@ import {
   findPair,
   isStandby,
   namedSide,
+  neededNodes,
   otherText,
   type Pair,
   pairsOf,
@@ -75,6 +76,11 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   const all = preview.filter(row => !gone.includes(row))
   printWarnings(people, gone.length > 0 ? [keptText(side, gone)] : [])
   let rows = all.filter(isWanted)
+  const isChosen = options.standby !== undefined || !other
+  const written = isChosen ? [] : rows.filter(row => row.warning_codes?.includes('STILL_WRITTEN'))
+  // After a test failover, the cluster that has taken over last is not the one that the clients use.
+  const doubts = other && written.length > 0 ? [stillWrittenText(side, other.side, written)] : []
+  if (doubts.length > 0 && !options.dryRun) throw new UsageError(`nothing was changed. ${doubts.join()}`)
   const print = (result: string, more: object = {}): void => {
     if (context.format !== 'human')
       printData(context, { link_name: pair.name, cluster_id: side.clusterId, result, topics: rows, ...more })
@@ -88,7 +94,11 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
     announceDryRun(people)
     printRecopies(people, rows)
     printText(people.terminal, impact(rows.filter(row => !isRefused(row))))
-    printWarnings(people, [...warningsOf(withRefusals(rows)), ...[historyRefusal(rows, recopy) ?? []].flat()])
+    printWarnings(people, [
+      ...warningsOf(withRefusals(rows)),
+      ...[historyRefusal(rows, recopy) ?? []].flat(),
+      ...doubts,
+    ])
     print('DRY_RUN')
     return rows.some(isRefused) ? EXIT.partly : EXIT.ok
   }
@@ -101,7 +111,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
       // The copies that an interrupted run has begun must complete before the next topics are deleted.
       rehearsed: all.filter(row => isWanted(row) || (rows.some(one => !isRefused(one)) && isCopying(mirrors, row))),
       confirm: async chosen => {
-        const doubt = other && options.standby === undefined ? `\n${testFailoverText(side, other.side)}` : ''
+        const doubt = other && !isChosen ? `\n${testFailoverText(side, other.side)}` : ''
         const question = `${impact(chosen)}${doubt}\nFence the producers of ${sideText(side)}, and continue?`
         if (chosen.length > 0) await ask(side, options, { warnings: warningsOf(chosen), question })
         return true
@@ -131,6 +141,14 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
 
 const testFailoverText = (side: Side, primary: Side): string =>
   `If the failover was only a test, and your clients still use ${sideText(side)}, answer no, and add --standby ${wordOf(primary)}.`
+
+const stillWrittenText = (side: Side, primary: Side, written: readonly AlterRow[]): string =>
+  `Since the failover, clients have written to ${listed(
+    written.map(row => row.mirror_topic_name),
+    3,
+  )} on ${sideText(side)}.\n` +
+  `If the failover was only a test, and that cluster stays the primary, add: --standby ${wordOf(primary)}\n` +
+  `To fence these clients, and export their records, add: --standby ${wordOf(side)}`
 
 const keptText = (side: Side, gone: readonly AlterRow[]): string =>
   `The primary has deleted ${listed(gone.map(row => row.mirror_topic_name))}. ` +
@@ -164,7 +182,7 @@ export function returnedOf(pair: Pair, halves: readonly Half[], named: string | 
   const chosen = halves.find(({ side }) => side === wanted)
   if (chosen) return chosen
   const [silent] = pair.silent
-  if (silent || !own) throw silent?.error
+  if (silent || !own) throw silent && neededNodes(silent)
   const stoppedAt = ({ mirrors }: Half): MirrorData[] => [...mirrors.values()].filter(isTakenOver)
   if (!peer) {
     if (stoppedAt(own).length === 0) return own

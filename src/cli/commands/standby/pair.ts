@@ -146,6 +146,13 @@ function mostTelling(context: CommandContext, silent: readonly Silent[]): unknow
   return thrown
 }
 
+/** The error of a command that cannot do without this cluster, so that no other node or the kill switch would help. */
+export function neededNodes({ endpoint: { name }, error }: Silent): unknown {
+  if (error instanceof NodeUnreachable)
+    error.hint = `start the Lockstep nodes of ${name === undefined ? 'that cluster' : `"${name}"`}, and repeat the command`
+  return error
+}
+
 /** The record of a stopped mirror outlives its topic, and then says nothing about the primary. */
 export async function mirrorsOf({ context, link }: Side): Promise<MirrorData[]> {
   return (await context.admin.listMirrors(link.link_name)).filter(mirror => !mirror.is_topic_deleted)
@@ -186,6 +193,14 @@ export const isReversing = ({ reversal, mirror_status: status }: MirrorData): bo
   (['PENDING_SYNCHRONIZE', 'PENDING_STOPPED'].includes(status) ||
     (status === 'STOPPED' && reversal.peer_status === 'PENDING_MIRROR'))
 
+/** The time since a reverse made the last of these topics a mirror. Infinite if none did. */
+export const msSinceSwitch = (mirrors: readonly MirrorData[]): number =>
+  mirrors.reduce(
+    (least, { reversal, state_time_ms: timeMs }) =>
+      reversal?.role === 'SOURCE' ? Math.min(least, Math.max(0, Date.now() - timeMs)) : least,
+    Number.POSITIVE_INFINITY,
+  )
+
 export const restartText = (side: Side): string =>
   `Stop the clients, then change their address to ${sideText(side)}, then start them.`
 
@@ -195,7 +210,7 @@ export function namedSide({ sides, silent }: Pair, wanted: string, flag: string)
   const side = sides.find(({ endpoint, clusterId }) => isNamed(endpoint) || clusterId === wanted)
   if (side) return side
   const lost = silent.find(({ endpoint }) => isNamed(endpoint) || wanted === remoteIdOf(sides[0].link))
-  if (lost) throw lost.error
+  if (lost) throw flag === '--standby' ? neededNodes(lost) : lost.error
   throw new UsageError(`${flag} must name a cluster of the context: ${sides.map(sideText).join(' or ')}`)
 }
 

@@ -10,6 +10,7 @@ import { failoverSummary, hadStopped } from '../../../rest/text/failover-text.ts
 import {
   type Cause,
   causesOf,
+  countOf,
   isSourceLost,
   isSourceSound,
   OUTAGES,
@@ -34,7 +35,6 @@ import {
   sideText,
 } from './pair.ts'
 import { remedyOf } from './remedies.ts'
-import { wayBackDenial } from './way-back.ts'
 
 export interface ClusterName {
   /** That of its context. */
@@ -128,18 +128,17 @@ async function causesAt(pair: Pair, side: Side): Promise<Findings> {
     isFollowing
       ? await missingMirrors(side).catch(error => ({ causes: [unread("Source's topics")(error)] }))
       : { causes: [] }
-  const [nodes, missing, groups, wayBack] = await Promise.all([
+  const [nodes, missing, groups] = await Promise.all([
     context.rest.get<NodeDataList>('/nodes', { timeoutMs: READ_MS }).then(({ data }) => data, unread('Nodes')),
     ofTopics(),
     isFollowing ? unsyncedGroups(side).catch(unread('Groups')) : [],
-    wayBackCauses(pair, side).catch(unread('Way back')),
   ])
   const ofLink = causesOf(link, Array.isArray(nodes) ? nodes : []).map(cause => ({
     ...cause,
     remedy: remedyOf(cause.code, link),
     context: null,
   }))
-  const all = [ofLink, missing.causes, groups, wayBack, Array.isArray(nodes) ? [] : nodes].flat()
+  const all = [ofLink, missing.causes, groups, Array.isArray(nodes) ? [] : nodes].flat()
   const located = all.map(cause => ({ ...cause, context: endpoint.isPeer ? (endpoint.flags.context ?? null) : null }))
   return { ...missing, causes: isStandby(side) ? located : located.flatMap(cause => atPrimary(pair, cause)) }
 }
@@ -151,6 +150,9 @@ function atPrimary({ sides }: Pair, cause: StatusCause): StatusCause[] {
   if (!standby)
     return [...OF_OUTAGE, 'STRANDED_RECORDS'].includes(cause.code) && sides.some(isFailbackDue) ? [] : [cause]
   if (!isSourceSound(standby.link)) return []
+  // The standby's nodes and the way back usually share a user, whose rotated password would get two entries.
+  const isRefused = standby.link.health_reasons?.some(({ code }) => code === 'CREDENTIALS_REFUSED')
+  if (isRefused && [...OF_OUTAGE, 'TASK_FAILING'].includes(cause.code)) return []
   const remedy = cause.code === 'SOURCE_UNAVAILABLE' ? "Check the network path to the standby's brokers." : cause.remedy
   return [{ ...cause, protection: 'AT_RISK', title: `At the primary: ${cause.title}`, remedy }]
 }
@@ -174,13 +176,6 @@ async function missingMirrors({ context: { admin }, link: { link_name: link } }:
   return { causes, newTopics: data.flatMap(topic => (topic.reason === 'PENDING' ? topic.source_topic_name : [])) }
 }
 
-async function wayBackCauses({ sides }: Pair, side: Side): Promise<StatusCause[]> {
-  const standby = sides.find(other => other !== side && isStandby(other))
-  if (!standby || ![side, standby].every(({ link }) => isSourceSound(link))) return []
-  const denial = await wayBackDenial(side, standby)
-  return denial ? [ownCause('WAY_BACK_DENIED', 'AT_RISK', ['The link may not read the standby', denial, null])] : []
-}
-
 /** The link leaves a group alone once a client has used it here, so a failover could make the group skip records. */
 async function unsyncedGroups({ context: { admin }, link: { link_name: link } }: Side): Promise<StatusCause[]> {
   const rows = await admin.listGroups(link)
@@ -197,7 +192,8 @@ async function unsyncedGroups({ context: { admin }, link: { link_name: link } }:
     ...causeOf(
       'CONFLICT',
       'has committed',
-      group => `To replace its commits with the primary's offsets, run: lockstep group adopt ${group} --link ${link}`,
+      group =>
+        `Stop that client. To replace its commits with the primary's offsets, run: lockstep group adopt ${group} --link ${link}`,
     ),
   ]
 }
@@ -256,9 +252,6 @@ function silentPrimary({ sides: [{ link }], silent }: Pair): StatusCause[] {
   )
 }
 
-const isTurning = ({ mirror_status: status, count }: Side['link']['mirror_status_counts'][number]): boolean =>
-  status === 'PENDING_MIRROR' && count > 0
-
 function noStandby(pair: Pair): StatusCause {
   const [own, peer] = pair.sides
   const [silent] = pair.silent
@@ -278,11 +271,11 @@ function noStandby(pair: Pair): StatusCause {
       silent ? 'Start them.' : 'Use the context of that cluster, or name it with: lockstep context create --peer',
     ])
   }
-  const turning = pair.sides.find(side => side.link.mirror_status_counts.some(isTurning))
+  const turning = pair.sides.find(side => countOf(side.link, status => status === 'PENDING_MIRROR') > 0)
   if (turning)
     return none(
       `A switchover has not finished, so ${sideText(turning)} rejects writes, and does not mirror yet`,
-      'Remove the other causes, if there are any. The switchover then finishes by itself.',
+      'It finishes by itself once the other causes are gone. If one of them asks for a restore, run: lockstep failback',
     )
   if (pair.sides.some(isFailbackDue))
     return none('Both clusters accept writes, and neither mirrors the other', 'Run: lockstep failback')

@@ -14,6 +14,8 @@ const WITHOUT_REMEDY: readonly string[] = [
 export function remedyOf(code: string, link: LinkData): string | null {
   if (code === 'SOURCE_UNAVAILABLE')
     return 'Check the primary and the network path to it. If it is lost, run: lockstep failover'
+  if (code === 'LINK_FAILED' && link.link_error === 'AUTHENTICATION_ERROR')
+    return "Put the current password into that cluster's client file on each node's host. If the link has it in its properties instead, use: lockstep link update"
   if (code === 'NODE_UNHEALTHY') return 'Start or repair the node. For details, run: lockstep node list'
   if (code === 'TASK_FAILING') return `For all errors, run: lockstep link task list ${link.link_name}`
   if (!WITHOUT_REMEDY.includes(code)) return null

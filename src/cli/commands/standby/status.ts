@@ -1,17 +1,28 @@
 /** `lockstep status`: which cluster is the primary, whether it is protected, and what needs action. */
+import { pause } from '../../../admin/pause.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { shellWord } from '../../../core/shell-words.ts'
 import { type Protection, protectionOf } from '../../../rest/text/protection-text.ts'
 import type { CommandAction } from '../../command-row.ts'
+import type { CommandContext } from '../../context.ts'
 import { EXIT } from '../../failure.ts'
 import { printData, printFacts } from '../../output.ts'
 import { styled } from '../../printable-terminal.ts'
 import type { Terminal } from '../../terminal.ts'
 import { singleLine, wrapMessage } from '../../text-width.ts'
 import { counted } from '../../words.ts'
-import { type Clusters, clusterText, type PairOptions, pairsOf, readClusters } from './pair.ts'
+import {
+  type Clusters,
+  clusterText,
+  isStandby,
+  mirrorsOf,
+  msSinceSwitch,
+  type PairOptions,
+  pairsOf,
+  readClusters,
+} from './pair.ts'
 import {
   type ClusterName,
   type Direction,
@@ -29,11 +40,13 @@ const ANSWERS: Readonly<Record<Protection, string>> = {
 }
 const TOPICS_SHOWN = 3
 const INDENT = '   '
+const UNMEASURED = ['LAG_UNKNOWN', 'NOT_CAUGHT_UP', 'RECOVERY_POINT_TOO_OLD']
+const SETTLING_MS = 30_000
+const POLL_MS = 1000
 
 export const status: CommandAction<PairOptions> = async (context, _args, options) => {
   const { terminal } = context
-  const clusters = await readClusters(context, options)
-  const links = await Promise.all(pairsOf(clusters, options.link).map(readStatus))
+  const { clusters, links } = await readSettled(context, options)
   const causes = links.length > 0 ? [] : withoutLink(clusters, options.link)
   const protection = protectionOf([...causes, ...links.flatMap(link => link.causes)])
   if (context.format !== 'human') printData(context, { protection, links, causes })
@@ -46,6 +59,25 @@ export const status: CommandAction<PairOptions> = async (context, _args, options
     printCauses(terminal, causes)
   }
   return protection === 'PROTECTED' ? EXIT.ok : EXIT.partly
+}
+
+/** A cluster that has just become the standby needs some seconds for its first fetch and its first recovery point. */
+async function readSettled(
+  context: CommandContext,
+  options: PairOptions,
+): Promise<{ clusters: Clusters; links: LinkStatus[] }> {
+  const deadlineMs = performance.now() + SETTLING_MS
+  for (; ; await pause(POLL_MS, undefined)) {
+    const clusters = await readClusters(context, options)
+    const pairs = pairsOf(clusters, options.link)
+    const links = await Promise.all(pairs.map(readStatus))
+    const codes = links.flatMap(({ causes }) => causes.map(({ code }) => code))
+    const maySettle = codes.length > 0 && codes.every(code => UNMEASURED.includes(code))
+    const standbys =
+      maySettle && performance.now() < deadlineMs ? pairs.flatMap(({ sides }) => sides.filter(isStandby)) : []
+    const mirrors = await Promise.all(standbys.map(side => mirrorsOf(side).catch(() => [])))
+    if (msSinceSwitch(mirrors.flat()) >= SETTLING_MS) return { clusters, links }
+  }
 }
 
 function withoutLink({ silent }: Clusters, name: string | undefined): StatusCause[] {

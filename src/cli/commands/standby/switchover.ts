@@ -24,7 +24,9 @@ import {
   isReversing,
   isStandby,
   mirrorsOf,
+  msSinceSwitch,
   namedSide,
+  neededNodes,
   otherText,
   type Pair,
   restartText,
@@ -32,7 +34,6 @@ import {
   sideText,
   wordOf,
 } from './pair.ts'
-import { wayBackDenial } from './way-back.ts'
 
 interface Options extends ChangeOptions {
   readonly to?: string
@@ -115,7 +116,7 @@ async function targetOf(pair: Pair, { to, force, dryRun }: Options): Promise<Tar
   const [own] = targets
   if (own && (to !== undefined || sides.length + pair.silent.length === 1)) return own
   const [silent] = pair.silent
-  if (silent) throw silent.error
+  if (silent) throw neededNodes(silent)
   const unfinished = targets.find(({ mirrors }) => mirrors.some(isReversing))
   if (unfinished) return unfinished
   const [standby, second] = targets.filter(({ side }) => isStandby(side))
@@ -132,9 +133,10 @@ async function targetOf(pair: Pair, { to, force, dryRun }: Options): Promise<Tar
 async function check(pair: Pair, side: Side, options: Options, timeoutMs: number): Promise<string[]> {
   const { admin, terminal } = side.context
   const link = side.link.link_name
-  const primary = pair.sides.find(other => other !== side)
-  const denial = primary && (await wayBackDenial(primary, side))
-  if (denial) throw new PartlyFailed(`no topic was switched. ${denial}`)
+  const ofPrimary = pair.sides.find(other => other !== side)?.link.tasks ?? []
+  const [problem] = ofPrimary.find(({ task_name: task }) => task === 'PeerCheck')?.errors ?? []
+  if (problem?.error_code === 'AUTHORIZATION_ERROR')
+    throw new PartlyFailed(`no topic was switched, because ${problem.error_message}`)
   await settleGroups(side, options)
   const accepted = new Set(options.accept?.flatMap(codes => itemsOf(codes.toUpperCase())))
   const progress = (step: string): void => void (terminal.errIsScreen && terminal.err(`${step}…\n`))
@@ -171,7 +173,6 @@ async function settleGroups(side: Side, options: Options): Promise<void> {
 }
 
 function recentSwitch(mirrors: readonly MirrorData[]): string[] {
-  const switched = mirrors.find(({ reversal }) => reversal?.role === 'SOURCE')
-  const ageMs = switched ? Math.max(0, Date.now() - switched.state_time_ms) : Number.POSITIVE_INFINITY
+  const ageMs = msSinceSwitch(mirrors)
   return ageMs < RECENT_MS ? [`A switchover completed ${durationText(ageMs)} ago. This one switches back.`] : []
 }

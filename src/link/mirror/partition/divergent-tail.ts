@@ -37,13 +37,20 @@ export async function exportTail(exports: TailExports, log: TailLog, tail: Expor
   await exports.write(tail, chunks())
 }
 
-/** Counts data records, without transaction markers. */
-export async function countRecords(log: TailLog, offset: number): Promise<number> {
-  let records = 0
+/** Counts data records, without transaction markers. `newestMs` is their largest timestamp, or -1. */
+export async function surveyTail(log: TailLog, offset: number): Promise<{ records: number; newestMs: number }> {
+  let [records, newestMs] = [0, -1]
   for await (const { headers } of tailFrom(log, offset))
-    for (const header of headers) if (!isControl(header)) records += header.recordCount
-  return records
+    for (const header of headers) {
+      if (isControl(header)) continue
+      records += header.recordCount
+      newestMs = Math.max(newestMs, Number(header.maxTimestamp))
+    }
+  return { records, newestMs }
 }
+
+export const countRecords = async (log: TailLog, offset: number): Promise<number> =>
+  (await surveyTail(log, offset)).records
 
 /** How long one attempt waits for the replicas. */
 const replicationMs = 10_000

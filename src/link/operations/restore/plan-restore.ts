@@ -5,12 +5,13 @@
 
 import { mapBounded } from '../../../core/async/bounded-work.ts'
 import type { Phase } from '../../../core/async/phases.ts'
+import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { type BothCopies, queryBounds, type SourceBounds } from '../../mirror/partition/compare-batches.ts'
-import { countRecords } from '../../mirror/partition/divergent-tail.ts'
+import { surveyTail } from '../../mirror/partition/divergent-tail.ts'
 import { findCommonRecords } from '../../mirror/partition/shared-records.ts'
 import {
   findTruncationOffset,
@@ -39,6 +40,12 @@ const parallel = 8
 
 const DENY_REPLACED =
   'The write fence replaces the DENY WRITE for User:* that only this cluster has, so that a later switch admits producers.'
+
+/** Clients that have written nothing for this long have probably moved. */
+const RECENT_MS = 3_600_000
+
+const stillWritten = (ageMs: number): string =>
+  `This cluster has accepted records since the other one took over, the last ${durationText(ageMs)} ago. Their producers will be refused.`
 
 export interface RestorePlan {
   readonly topic: DestinationTopic
@@ -92,8 +99,8 @@ export async function planRestore(
     const { chain, warnings: unchecked } = checkedChain(view, { link, sourceTopic, mirrorTopic: name, clusterId })
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
     // A client can create the topic again after its deletion. A recopy then exports all of it.
-    const [original] =
-      peer.contents.mirrorOf(link.linkId, { mirrorTopic: name, topicId: sourceTopic.topicId })?.chain ?? []
+    const ofPeer = peer.contents.mirrorOf(link.linkId, { mirrorTopic: name, topicId: sourceTopic.topicId })
+    const [original] = ofPeer?.chain ?? []
     const isRecreated =
       mayRecopy && limits.common.size === 0 && original !== undefined && original.topicId !== topic.topicId
     if (!isRecreated && sourceTopic.partitions.length < topic.partitions)
@@ -147,10 +154,15 @@ export async function planRestore(
         found.divergence ?? (offset < endOffset && !appender.truncate ? diverged(offset, endOffset) : undefined)
       const refusal =
         offset < endOffset && !divergence && (await appender.truncationRefusal(topic.topicId, partition, offset))
-      const truncation = { partition, offset, endOffset, messages: await countRecords(log, offset), sourceEpoch }
+      const { records: messages, newestMs } = await surveyTail(log, offset)
+      const truncation = { partition, offset, endOffset, messages, sourceEpoch }
       const rebatchedEnd = isByRecord ? offset : Math.min(known, offset)
-      return { ...truncation, truncation, log, logStartOffset, remote, rebatchedEnd, divergence, refusal }
+      return { ...truncation, truncation, log, logStartOffset, remote, rebatchedEnd, divergence, refusal, newestMs }
     })
+    const lastWriteMs = Math.max(...partitions.map(({ newestMs }) => newestMs))
+    const ageMs = Math.max(0, context.clock.nowMs() - lastWriteMs)
+    const isWritten = isUnfenced && ofPeer !== undefined && lastWriteMs > ofPeer.stateTimeMs && ageMs < RECENT_MS
+    warnings.push(...coded('STILL_WRITTEN', isWritten && stillWritten(ageMs)))
     const plan = {
       topic,
       sourceTopic,
