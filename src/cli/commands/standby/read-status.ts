@@ -64,6 +64,8 @@ export interface StatusCause extends Cause {
 
 export interface LinkStatus {
   readonly link_name: string
+  /** False for a one-way link, which has no switchover either. */
+  readonly has_failback: boolean
   readonly protection: Protection
   readonly directions: readonly Direction[]
   readonly causes: readonly StatusCause[]
@@ -105,7 +107,8 @@ export async function readStatus(pair: Pair): Promise<LinkStatus> {
     standbys.length > 0
       ? previews.map(({ side, lost }) => directionTo(pair, side, lossOf(side, lost)))
       : await withoutStandby(pair)
-  return { link_name: pair.name, protection: protectionOf(causes), directions, causes }
+  const hasFailback = pair.sides[0].link.link_mode === 'BIDIRECTIONAL'
+  return { link_name: pair.name, has_failback: hasFailback, protection: protectionOf(causes), directions, causes }
 }
 
 interface Findings {

@@ -107,8 +107,10 @@ function factsOf(direction: Direction): [string, string][] {
   return facts.flatMap(([heading, text]) => (text ? [[heading, text]] : []))
 }
 
-export function printStatus(terminal: Terminal, { link_name: name, protection, directions, causes }: LinkStatus): void {
-  printFacts(terminal, [['Link', name], ['Protected', ANSWERS[protection]], ...directions.flatMap(factsOf)])
+export function printStatus(terminal: Terminal, status: LinkStatus): void {
+  const { link_name: name, has_failback: hasFailback, protection, directions, causes } = status
+  const link = hasFailback ? name : `${name} (one-way, so it has no failback)`
+  printFacts(terminal, [['Link', link], ['Protected', ANSWERS[protection]], ...directions.flatMap(factsOf)])
   printCauses(terminal, causes)
 }
 
