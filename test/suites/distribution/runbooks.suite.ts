@@ -341,7 +341,10 @@ async function runRunbooks(t: TestContext, options: SiteOptions): Promise<void> 
   if (site.isOpen) await scenario('the grants for a closed source lock the application out', own => lockOut(site, own))
 }
 
-test('the runbooks harm no application', { skip: skipWithout('java'), concurrency: true }, async t => {
+/** All runbooks run within this one test, so the usual timeout of a test is too short. */
+const ALL_RUNBOOKS = { skip: skipWithout('java'), concurrency: true, timeout: 20 * 60_000 }
+
+test('the runbooks harm no application', ALL_RUNBOOKS, async t => {
   const credentials = await opened.add(Credentials.make())
   await credentials.write('users', 'admin: admin-s3cret\n')
   await credentials.write('link.secret', 'password=link-s3cret\n')

@@ -187,7 +187,10 @@ test('with the primary lost, the page states the cause once, fails the link over
   await assertUsable(page, 'source-lost-dry-run')
   strictEqual((await west.link.describe('audit')).mirror_status, 'SOURCE_UNAVAILABLE')
   await dialog.getByRole('textbox').fill('twin')
-  await dialog.getByRole('button', { name: 'Fail over 4 mirrors' }).click()
+  const act = dialog.getByRole('button', { name: 'Fail over 4 mirrors' })
+  const [request] = await Promise.all([page.waitForRequest(/:failover$/), act.click()])
+  // Only a pattern also cancels the creations that wait for a quota.
+  deepStrictEqual(request.postDataJSON(), { mirror_topic_name_pattern: '.*' })
   await protection.getByText('This cluster is the primary for 4 topics').waitFor()
   await dialog.getByText('4 of 4').waitFor()
   for (const topic of [...topics, 'orders']) strictEqual((await west.link.describe(topic)).mirror_status, 'STOPPED')
