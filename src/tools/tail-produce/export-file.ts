@@ -86,6 +86,26 @@ function withOrigin({ offset, content }: RawRecord, origin: ExportFile['origin']
   return Buffer.concat([keyAndValue, count, cursor.rest(), ...header])
 }
 
+/**
+ * Identifies a record that was produced from an export of this partition, by its content up to its first such origin
+ * header. That stays the same when the record is mirrored, or exported and produced again. Undefined for other records.
+ */
+export function producedIdOf(content: Buffer, { topic, partition }: ExportFile['origin']): string | undefined {
+  if (!content.includes(ORIGIN_HEADER)) return undefined
+  const place = JSON.stringify({ topic, partition }).slice(1, -1)
+  const cursor = new RecordCursor(content)
+  cursor.nullableBytes()
+  cursor.nullableBytes()
+  const keyAndValue = content.subarray(0, cursor.position)
+  let count = cursor.varint()
+  for (const start = cursor.position; count > 0; count--) {
+    const [name, value] = [cursor.nullableBytes(), cursor.nullableBytes()]
+    if (name?.equals(ORIGIN_HEADER) && value?.includes(`${place},`))
+      return hash('sha256', Buffer.concat([keyAndValue, content.subarray(start, cursor.position)]), 'base64url')
+  }
+  return undefined
+}
+
 function varintOf(value: number): Buffer {
   const bytes = Buffer.allocUnsafe(varintSize(value))
   writeVarint(bytes, value, 0)

@@ -1,6 +1,5 @@
 /** What `lockstep tail produce` reads from partitions: whether a batch has arrived, and what an export shares with one. */
 
-import { hash } from 'node:crypto'
 import type { ProducerStamp } from '../../adapters/destination/client/records/stamp-batch.ts'
 import type { Producer } from '../../kafka/client/transaction-requests.ts'
 import { type BatchHeader, isControl } from '../../kafka/protocol/batches/batch-header.ts'
@@ -9,7 +8,7 @@ import { type ReadBatch, scanBatches } from '../../kafka/protocol/batches/batch-
 import { type RawRecord, rawRecordsIn } from '../../kafka/protocol/batches/raw-records.ts'
 import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
 import { type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
-import type { ExportFile } from './export-file.ts'
+import { type ExportFile, producedIdOf, recordGroups } from './export-file.ts'
 import { nameOf, type Place } from './fenced-producer.ts'
 
 const FETCH_BYTES = 1024 * 1024
@@ -140,27 +139,36 @@ export async function mirroredOffsets(
   return offset => offset < common && !uncommitted.has(offset)
 }
 
-const hashOf = ({ content }: RawRecord): string => hash('sha256', content, 'base64url').slice(0, 16)
-
 /**
- * Resolves to a test for the records, with their origin header, that the partition has without a journal entry. A
- * cluster's export is usually produced to the other cluster, whose journal stays there while the records are mirrored back.
+ * Resolves to a test for the outgoing records that the journal does not list, although the partition has them or gets
+ * them from the `earlier` exports of this run. A journal stays at its cluster, but the produced records are mirrored
+ * back, or are stranded and exported again.
  */
-export async function mirroredBack(
+export async function producedElsewhere(
   cluster: HostCluster,
-  place: Place,
-  { origin }: ExportFile,
+  { file, ...place }: Place & { readonly file: ExportFile },
+  earlier: readonly ExportFile[],
 ): Promise<(record: RawRecord) => boolean> {
-  const { clusterId, topicId } = origin
-  if (topicId === undefined || (await cluster.kafka.pool.metadata([], {})).clusterId !== clusterId) return () => false
+  const { origin } = file
+  const isOwn = origin.clusterId && origin.clusterId === (await cluster.kafka.pool.metadata([], {})).clusterId
+  if (!isOwn && !(await hasProduced(file))) return () => false
   const [start, end] = [await offsetOf(cluster, place, 'earliest'), await offsetOf(cluster, place, 'latest')]
   const isContinued = place.topic === origin.topic && origin.fromOffset <= end
   const from = isContinued ? Math.max(start, origin.fromOffset) : start
-  const found = new Set<string>()
+  const found = new Set<string | undefined>()
   for await (const { buffer, header } of batchesUpTo(cluster, place, { from, end, fence: undefined }))
-    for (const record of isControl(header) ? [] : rawRecordsIn(buffer, header))
-      if (record.content.includes(topicId)) found.add(hashOf(record))
-  return record => found.has(hashOf(record))
+    for (const { content } of isControl(header) ? [] : rawRecordsIn(buffer, header))
+      found.add(producedIdOf(content, origin))
+  for (const other of earlier)
+    for await (const group of recordGroups(other, FETCH_BYTES))
+      for (const { content } of group) found.add(producedIdOf(content, origin))
+  found.delete(undefined)
+  return ({ content }) => found.has(producedIdOf(content, origin))
+}
+
+async function hasProduced(file: ExportFile): Promise<boolean> {
+  for await (const { content } of file.committed()) if (producedIdOf(content, file.origin)) return true
+  return false
 }
 
 interface FetchedRecords {

@@ -6,7 +6,7 @@ import { checkTargets, type Target, type TargetOptions } from './check-targets.t
 import { batchOf, type ExportFile, type OutgoingRecord, recordGroups } from './export-file.ts'
 import { BatchRefused, FencedProducer, nameOf } from './fenced-producer.ts'
 import { createJournal, type Entry, JOURNAL, Journal } from './journal.ts'
-import { mirroredBack, mirroredOffsets, offsetOf, searchBatch } from './log-searches.ts'
+import { mirroredOffsets, offsetOf, producedElsewhere, searchBatch } from './log-searches.ts'
 
 export interface ProduceOptions extends TargetOptions {
   readonly dryRun: boolean
@@ -97,8 +97,9 @@ class Run {
     const results = new Map<Target, Produced>()
     for (const target of targets) {
       const isShared = await mirroredOffsets(this.#cluster, target, target.file, this.#options.except)
-      const isBack = await mirroredBack(this.#cluster, target, target.file)
-      this.#mirrored.set(target, record => isShared(record.offset) || isBack(record))
+      const earlier = [...results.keys()].flatMap(other => (nameOf(other) === nameOf(target) ? other.file : []))
+      const isElsewhere = await producedElsewhere(this.#cluster, target, earlier)
+      this.#mirrored.set(target, record => isShared(record.offset) || isElsewhere(record))
       results.set(target, await this.#pass(journal, target, async () => {}))
     }
     const unfinished = targets.filter(target => results.get(target)?.produced !== 0 || unsettled.has(nameOf(target)))

@@ -5,9 +5,13 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Partitioners } from 'kafkajs'
 import { descriptionOf, descriptionPath } from '../../../src/cli/commands/tail/export-layout.ts'
+import { openExport } from '../../../src/cli/commands/tail/exported-records.ts'
 import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
+import { crc32c } from '../../../src/kafka/protocol/batches/crc32c.ts'
+import { buildRawBatch } from '../../../src/kafka/protocol/batches/raw-records.ts'
 import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
+import { recordGroups } from '../../../src/tools/tail-produce/export-file.ts'
 import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { freePorts } from '../../support/free-port.ts'
 import { HoldingProxy } from '../../support/hostile/holding-proxy.ts'
@@ -93,4 +97,22 @@ test('the cluster that made an export recognizes its records without a journal, 
   ])
   const values = (await site.read('back')).map(({ value }) => value)
   deepEqual(values, ['common', 'a', 'b', 'c', 'd'])
+})
+
+test('records that were produced from an export, and then stranded and exported again, are written once', async () => {
+  for (const [topic, runs] of Object.entries({ together: [[0, 1]], apart: [[0], [1]] })) {
+    await site.createTopic(topic)
+    const first = await exportOf(site.exportDirectory, topic, [batch(0, ['a', 'b'])])
+    const [produced = []] = await Array.fromAsync(recordGroups(await openExport(first), 1000))
+    const again = buildRawBatch(produced, 'none')
+    again.writeUInt32BE(crc32c(again.subarray(21)), 17)
+    const second = await exportOf(site.exportDirectory, topic, [again, batch(2, ['c'])])
+    for (const run of [...runs, [0, 1]]) {
+      const paths = run.map(index => [first, second][index] ?? '')
+      const { code, err } = await tailProduce(site.bootstrap, paths)
+      deepEqual(code, 0, err)
+    }
+    const values = (await site.read(topic)).map(({ value }) => value)
+    deepEqual(values, ['a', 'b', 'c'], topic)
+  }
 })
