@@ -74,6 +74,8 @@ interface GroupsOfSource {
   readonly shareGroups: PlacedOffsets | undefined
   readonly pendingCommits: ReadonlyMap<string, readonly string[]> | undefined
   readonly offlineGroups: ReadonlySet<string>
+  /** They are listed, but their offsets may not be read. */
+  readonly deniedGroups: ReadonlySet<string>
   readonly isGroupListUnverified: boolean
   readonly groupMembers: ReadonlyMap<string, readonly GroupMember[]>
   readonly groupConfigs: FakeGroupConfigs
@@ -84,9 +86,11 @@ interface GroupsOfSource {
 export function sourceGroups(source: GroupsOfSource, request: () => void): SourceGroups {
   const problem = new SourceError('retriable', 'a group coordinator is offline')
   const isOnline = (groupId: string) => !source.offlineGroups.has(groupId)
+  const denial = new SourceError('authorization', 'GROUP_AUTHORIZATION_FAILED')
+  const isReadable = (groupId: string) => isOnline(groupId) && !source.deniedGroups.has(groupId)
   const read = (groups: PlacedOffsets, ids: readonly string[], metadataOf: (groupId: string) => string) => ({
-    offsets: offsetsOf(groups, ids.filter(isOnline), metadataOf),
-    failures: new Map(ids.filter(id => !isOnline(id)).map(id => [id, problem])),
+    offsets: offsetsOf(groups, ids.filter(isReadable), metadataOf),
+    failures: new Map(ids.filter(id => !isReadable(id)).map(id => [id, isOnline(id) ? denial : problem])),
   })
   return {
     listGroups: async () => {

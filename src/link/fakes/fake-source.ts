@@ -70,6 +70,7 @@ export class FakeSource implements SourceClusterFactory {
   pendingCommits: Map<string, readonly string[]> | undefined = new Map()
   /** Groups whose coordinator is offline. */
   readonly offlineGroups = new Set<string>()
+  readonly deniedGroups = new Set<string>()
   /** The link lacks the permissions to find out from the list that a coordinator is offline. */
   isGroupListUnverified = false
   readonly groupConfigs = new FakeGroupConfigs()

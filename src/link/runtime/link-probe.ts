@@ -24,6 +24,9 @@ export interface LinkProbeOptions {
 /** The minimum interval between the last probe and one that a connection error triggers. */
 const SOONEST_MS = 1000
 
+/** An operator who has replaced a password file waits at most this long for the link to recover. */
+const REPAIRED_MS = 10_000
+
 export class LinkProbe {
   /** The result of the last probe that succeeded. */
   last: SourceProbe | undefined
@@ -88,7 +91,7 @@ export class LinkProbe {
       this.#set(unreachable ? this.#partly(unreachable) : healthyLink)
     } catch (error) {
       if (!this.#abort.signal.aborted) this.#failed(error)
-      backoffMs = this.#backoff.nextMs()
+      backoffMs = Math.min(this.#backoff.nextMs(), this.#health.state === 'FAILED' ? REPAIRED_MS : backoffMs)
     }
     this.#running = undefined
     this.#endedMs = clock.monotonicMs()

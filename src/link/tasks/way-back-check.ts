@@ -36,7 +36,7 @@ export class WayBackCheck {
     const [user] = await source.admin.ownUserNames().catch(() => [])
     const message =
       `after a switchover or a failback, the link could not read ${listed(this.#denied, 3)}. At the standby, grant ` +
-      `${user === undefined ? "the link's principal" : `the user "${user}"`} READ and DESCRIBE_CONFIGS on the mirrors, and DESCRIBE on the groups`
+      `${user === undefined ? "the link's principal" : `the user "${user}"`} READ and DESCRIBE_CONFIGS on the mirrors, and DESCRIBE on the groups, or remove a DENY that overrides them`
     return [{ code: 'AUTHORIZATION_ERROR', message }]
   }
 

@@ -6,6 +6,7 @@ import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/
 import { test } from 'node:test'
 import type { OperationalError } from '../../core/errors.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
+import { syncing } from '../fakes/groups-fixture.ts'
 import type { SourceFailure } from '../ports/index.ts'
 
 async function started() {
@@ -175,6 +176,8 @@ test('the syncs that a link asks for are tried', async () => {
   const { state, found } = await preflight({ ...acls, 'consumer.offset.sync.enable': 'true' })
   equal(state('GROUPS'), 'PASSED')
   equal(found('ACLS')?.message, 'The link found 0 ACL(s).')
+  fixture.source.deniedGroups.add('app')
+  match((await preflight(syncing)).found('GROUPS')?.message ?? '', /not authorized to read the offsets of 1 group.*app/)
   fixture.source.acls = { kind: 'security-disabled' }
   equal((await preflight(acls)).state('ACLS'), 'WARNING')
   await fixture.engine.stop()

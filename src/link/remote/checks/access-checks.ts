@@ -4,6 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { CheckList } from '../../api/check-list.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
+import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import {
   aclSyncApis,
@@ -110,7 +111,18 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
         `The list of groups is incomplete: ${problem.message}.`,
         'Start all brokers of the remote cluster.',
       )
-    if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
+    // DESCRIBE on the cluster lists a group whose offsets the link may not read.
+    const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+    const selected = groups.flatMap(({ groupId }) => (isSelectedFor(filters, groupId, 'LOCAL_MIRROR') ? groupId : []))
+    const { failures } = await source.groupOffsets(selected)
+    const denied = selected.filter(group => failures.get(group)?.failure === 'authorization')
+    if (denied.length > 0)
+      checks.warn(
+        'GROUPS',
+        `The link is not authorized to read the offsets of ${denied.length} group(s): ${some(denied)}.`,
+        grantHint('DESCRIBE on these groups'),
+      )
+    else if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
     else
       checks.warn(
         'GROUPS',

@@ -4,6 +4,7 @@
  */
 
 import { type Clock, repeat, type Timer } from '../../../../core/async/clock.ts'
+import { SourceError } from '../../../../core/vocabulary/source-error.ts'
 import { checked } from '../../../../kafka/client/broker-error.ts'
 import { findCoordinators } from '../../../../kafka/client/group-requests.ts'
 import type { KafkaClient } from '../../../../kafka/client/kafka-client.ts'
@@ -33,13 +34,16 @@ export class StateBrokers {
   #suspicion: string | undefined
   /** What was wrong at the last check. */
   #failure: string | undefined
+  /** The brokers have refused this node's credentials at the last failed check. */
+  #isRefused = false
 
   constructor(options: StateBrokersOptions) {
     this.#options = options
     this.#passedAtMs = options.clock.monotonicMs()
     this.#timer = repeat(options.clock, PERIOD_MS, () =>
-      this.#check().catch(() => {
+      this.#check().catch(error => {
         this.#failure = this.#suspicion
+        this.#isRefused = error instanceof SourceError && ['login', 'tls'].includes(error.failure)
       }),
     )
   }
@@ -48,7 +52,10 @@ export class StateBrokers {
   blocker(): string | undefined {
     const isOverdue = this.#options.clock.monotonicMs() - this.#passedAtMs >= SILENT_MS
     const fault = isOverdue ? (this.#failure ?? this.#suspicion) : undefined
-    return fault && `${fault}. Check the destination's brokers and the network path to them`
+    const remedy = this.#isRefused
+      ? "Renew this node's password, certificate or trust store"
+      : "Check the destination's brokers and the network path to them"
+    return fault && `${fault}. ${remedy}`
   }
 
   close(): void {
