@@ -313,8 +313,10 @@ test('the runbook for a standalone node fails over and back', { skip }, async t 
   await assertFiles('edge')
   await follow('edge', report, async command => {
     await awaitCopy('edge', 1)(command)
-    if (command.startsWith('lockstep failback'))
-      match(await run('lockstep mirror list --context edge/context.json'), /edge +STOPPED/)
+    if (command.startsWith('lockstep failover')) await source.node(1).kill()
+    if (!command.startsWith('lockstep failback')) return
+    match(await run('lockstep mirror list --context edge/context.json'), /edge +STOPPED/)
+    await source.node(1).start()
   })
   await site.awaitHealthy('edge', 1)
   // The next plan has its own nodes at the source.

@@ -214,13 +214,14 @@ test('after a second disaster both clusters have failed over, and the later one 
 
 test('after a test failover, a failback does not fence the cluster that the clients still use', async () => {
   await json('failover --force')
+  match((await lockstep('failback --force')).all, /nothing was changed\. "east" .* still responded during the failover/)
   await fill(fixture.east, 'orders', 'never-left')
   const { code, all } = await eventually(async () => {
     match((await lockstep('failback --dry-run')).all, /clients have written to orders on "east"/)
     return await lockstep('failback --force')
   })
   equal(code, 2, all)
-  match(all, /only a test.*--standby west.*--standby east/)
+  match(all, /have moved, add: --standby east .*only a test, add: --standby west/)
   await fill(fixture.east, 'orders', 'still-accepted')
   await json('failback --force --standby west')
   await protectedBy('west')

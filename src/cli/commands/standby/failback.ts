@@ -77,10 +77,11 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   printWarnings(people, gone.length > 0 ? [keptText(side, gone)] : [])
   let rows = all.filter(isWanted)
   const isChosen = options.standby !== undefined || !other
-  const written = isChosen ? [] : rows.filter(row => row.warning_codes?.includes('STILL_WRITTEN'))
   // After a test failover, the cluster that has taken over last is not the one that the clients use.
-  const doubts = other && written.length > 0 ? [stillWrittenText(side, other.side, written)] : []
-  if (doubts.length > 0 && !options.dryRun) throw new UsageError(`nothing was changed. ${doubts.join()}`)
+  const use = other && !isChosen ? await signOfUse(side, other.side, rows) : undefined
+  const doubts = other && use ? [`${use}.\n${choiceText(side, other.side)}`] : []
+  if (doubts.length > 0 && !options.dryRun)
+    throw new UsageError(`the clients may still use the old primary, so nothing was changed. ${doubts.join()}`)
   const print = (result: string, more: object = {}): void => {
     if (context.format !== 'human')
       printData(context, { link_name: pair.name, cluster_id: side.clusterId, result, topics: rows, ...more })
@@ -139,16 +140,27 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   return isDone ? EXIT.ok : EXIT.partly
 }
 
+/** Timestamps alone would miss consumers, and producers that use event time. */
+async function signOfUse(side: Side, primary: Side, rows: readonly AlterRow[]): Promise<string | undefined> {
+  const written = rows.flatMap(row => (row.warning_codes?.includes('STILL_WRITTEN') ? row.mirror_topic_name : []))
+  if (written.length > 0)
+    return `Since the failover, clients have written to ${listed(written, 3)} on ${sideText(side)}`
+  // An interrupted run has made the choice.
+  if (isStandby(side)) return undefined
+  const topics = new Set(rows.map(row => row.mirror_topic_name))
+  const { data } = await primary.context.admin.describeFailover(primary.link.link_name)
+  const failedOver = data.filter(row => topics.has(row.mirror_topic_name))
+  const wasLost = failedOver.some(row => row.warning_codes?.includes('LAG_OUTDATED'))
+  return failedOver.length > 0 && !wasLost ? `${sideText(side)} still responded during the failover` : undefined
+}
+
+const choiceText = (side: Side, primary: Side): string =>
+  'Name the future standby. Its producers are fenced, and its new records are exported and removed.\n' +
+  `If the clients have moved, add: --standby ${wordOf(side)}\n` +
+  `If the failover was only a test, add: --standby ${wordOf(primary)}`
+
 const testFailoverText = (side: Side, primary: Side): string =>
   `If the failover was only a test, and your clients still use ${sideText(side)}, answer no, and add --standby ${wordOf(primary)}.`
-
-const stillWrittenText = (side: Side, primary: Side, written: readonly AlterRow[]): string =>
-  `Since the failover, clients have written to ${listed(
-    written.map(row => row.mirror_topic_name),
-    3,
-  )} on ${sideText(side)}.\n` +
-  `If the failover was only a test, and that cluster stays the primary, add: --standby ${wordOf(primary)}\n` +
-  `To fence these clients, and export their records, add: --standby ${wordOf(side)}`
 
 const keptText = (side: Side, gone: readonly AlterRow[]): string =>
   `The primary has deleted ${listed(gone.map(row => row.mirror_topic_name))}. ` +

@@ -34,7 +34,7 @@ import {
   type Side,
   sideText,
 } from './pair.ts'
-import { remedyOf } from './remedies.ts'
+import { remedyOf, silentRemedy } from './remedies.ts'
 
 export interface ClusterName {
   /** That of its context. */
@@ -249,10 +249,10 @@ async function withoutStandby(pair: Pair): Promise<Direction[]> {
 /** An outage of the source usually takes its nodes too, and has its own entry. */
 function silentPrimary({ sides: [{ link }], silent }: Pair): StatusCause[] {
   if (!isSourceSound(link)) return []
-  const remedy = 'Start them. A switchover and a failback need them, but a failover does not.'
-  return silent.map(({ error }) =>
-    ownCause('PEER_UNREACHABLE', 'AT_RISK', ["The primary's nodes cannot be read", messageOf(error), remedy]),
-  )
+  return silent.map(({ error }) => {
+    const remedy = `${silentRemedy(error)} A switchover and a failback need these nodes, but a failover does not.`
+    return ownCause('PEER_UNREACHABLE', 'AT_RISK', ["The primary's nodes cannot be read", messageOf(error), remedy])
+  })
 }
 
 function noStandby(pair: Pair): StatusCause {
@@ -271,7 +271,9 @@ function noStandby(pair: Pair): StatusCause {
     return ownCause('STANDBY_UNKNOWN', 'UNKNOWN', [
       "The other cluster's nodes cannot be read",
       silent ? messageOf(silent.error) : `The context does not name ${other}`,
-      silent ? 'Start them.' : 'Use the context of that cluster, or name it with: lockstep context create --peer',
+      silent
+        ? silentRemedy(silent.error)
+        : 'Use the context of that cluster, or name it with: lockstep context create --peer',
     ])
   }
   const turning = pair.sides.find(side => countOf(side.link, status => status === 'PENDING_MIRROR') > 0)

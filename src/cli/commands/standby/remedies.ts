@@ -1,4 +1,5 @@
 /** The remedy that `status` prints below the message of a cause. */
+import { NodeUnreachable } from '../../../admin/rest-failure.ts'
 import { type HealthCode, healthReasons } from '../../../core/vocabulary/health-reasons.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 
@@ -11,13 +12,24 @@ const WITHOUT_REMEDY: readonly string[] = [
   'RECOVERY_POINT_TOO_OLD',
 ] satisfies HealthCode[]
 
+/** For nodes that could not be read. */
+export const silentRemedy = (error: unknown): string =>
+  error instanceof NodeUnreachable ? 'Start them.' : 'Remove the cause that the message names.'
+
+/** The error of PeerCheck has its own remedy. */
+const isDenied = ({ tasks }: LinkData): boolean =>
+  (tasks ?? []).some(
+    ({ task_name: task, errors }) => task !== 'PeerCheck' && errors[0]?.error_code === 'AUTHORIZATION_ERROR',
+  )
+
 export function remedyOf(code: string, link: LinkData): string | null {
   if (code === 'SOURCE_UNAVAILABLE')
     return 'Check the primary and the network path to it. If it is lost, run: lockstep failover'
   if (code === 'LINK_FAILED' && link.link_error === 'AUTHENTICATION_ERROR')
     return "Put the current password into that cluster's client file on each node's host. If the link has it in its properties instead, use: lockstep link update"
   if (code === 'NODE_UNHEALTHY') return 'Start or repair the node. For details, run: lockstep node list'
-  if (code === 'TASK_FAILING') return `For all errors, run: lockstep link task list ${link.link_name}`
+  if (code === 'TASK_FAILING')
+    return `${isDenied(link) ? 'Grant that user the permission, or remove a DENY ACL that overrides it. ' : ''}For all errors, run: lockstep link task list ${link.link_name}`
   if (!WITHOUT_REMEDY.includes(code)) return null
   return healthReasons[code as HealthCode].remedy.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
 }

@@ -31,6 +31,7 @@ import {
   readStatus,
   type StatusCause,
 } from './read-status.ts'
+import { silentRemedy } from './remedies.ts'
 
 const ANSWERS: Readonly<Record<Protection, string>> = {
   PROTECTED: 'YES',
@@ -81,10 +82,10 @@ async function readSettled(
 }
 
 function withoutLink({ silent }: Clusters, name: string | undefined): StatusCause[] {
-  const remedy = 'Start a node, or select another with --context or --url.'
   if (silent.length > 0)
     return silent.map(({ endpoint, error }) => {
       const whose = endpoint.name === undefined ? 'The nodes' : `The nodes of "${endpoint.name}"`
+      const remedy = `${silentRemedy(error)} To select other nodes, use --context or --url.`
       return ownCause('NODES_UNREACHABLE', 'UNKNOWN', [`${whose} cannot be read`, messageOf(error), remedy])
     })
   const message = name === undefined ? 'The cluster has no link' : `The cluster has no link "${name}"`
