@@ -103,7 +103,7 @@ test('records that were produced from an export, and then stranded and exported 
   for (const [topic, runs] of Object.entries({ together: [[0, 1]], apart: [[0], [1]] })) {
     await site.createTopic(topic)
     const first = await exportOf(site.exportDirectory, topic, [batch(0, ['a', 'b'])])
-    const [produced = []] = await Array.fromAsync(recordGroups(await openExport(first), 1000))
+    const { value: produced } = await recordGroups(await openExport(first), 1000).next()
     const again = buildRawBatch(produced, 'none')
     again.writeUInt32BE(crc32c(again.subarray(21)), 17)
     const second = await exportOf(site.exportDirectory, topic, [again, batch(2, ['c'])])
