@@ -136,8 +136,11 @@ function judgeGroup(fixture: SimulationFixture, { group, record, records, unmirr
 
 /** True if the stopped mirror has all that its source had at the commit, and the failover has aborted none of it. */
 function hasOutput(fixture: SimulationFixture, record: MirrorRecord, { ends }: CommitModel): boolean {
-  const source = fixture.modelOf(record.sourceClusterId).everyTopic.get(record.sourceTopicId)
-  return (source?.partitions ?? []).every((sourceLog, partition) => {
+  const model = fixture.modelOf(record.sourceClusterId)
+  const source = model.everyTopic.get(record.sourceTopicId)
+  // The deletion of a topic has discarded its output at the source too, so no group repeats it.
+  if (!source || model.topics.get(source.name) !== source) return true
+  return source.partitions.every((sourceLog, partition) => {
     const end = ends.get(sourceLog)
     // An unclean election has lost that output at the source too.
     if (!end || end.histories !== sourceLog.histories.length) return true
