@@ -77,7 +77,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('acl list --link west', /^No ACLs\.\n$/),
   invocation('schema list --link west', /^The link does not sync schemas\./),
   invocation('drill --link west -o json', /"mirror_topics": \[\s+"orders",\s+"payments"\s+\]/, { later: true }),
-  invocation('status --link west', /^Link +west\nProtected +YES\n/, { later: true }),
+  invocation('status --link west', /^Link +west \(one-way, so it has no failback\)\nProtected +YES\n/, { later: true }),
   invocation('failover --link west --dry-run', /^Would fail over 2 of 2 topics/),
   invocation('switchover --link west --force', /^Error: link "west" is one-way/, { status: 1 }),
   invocation('failback --link west --force', /^Error: link "west" is one-way/, { status: 1 }),
