@@ -292,6 +292,10 @@ test('one runbook leads to the standby and back, with client mode at both cluste
   deepStrictEqual((await tracesAt(here)).names, [])
   await there.produce('twin.stranded', { records: [{ value: 'stranded' }] })
   for (const topic of topics) await here.produce(topic, { records: [{ value: 'after the failover' }] })
+  // The source has kept running, so the operator must choose.
+  const failback = commands.shift()
+  match(await run(`${failback} --force || true`), /If the clients have moved, add: --standby source/)
+  await site.perform(`${failback} --standby source`)
   await performTo('lockstep switchover')
   match(await run('lockstep tail read twin/failback/stranded/*/*/*.log'), /stranded/)
   for (const topic of topics) await there.produce(topic, { records: [{ value: 'back' }] })
