@@ -172,7 +172,7 @@ export function startStep(writing: Writing, { checks = true } = {}): Step {
   const { plan, file } = writing
   const { nodes, check } = plan
   const parts = [
-    `${hostsText(plan)} ${checks ? 'The check names' : 'With `--check`, a node does not start, but names'} every problem, with its remedy.`,
+    `${hostsText(plan)}${checks ? ' The check names every problem, with its remedy.' : ''}`,
     checks && block(`lockstep server --config ${file(nodeFileOf(plan, 0))} --check`),
     `Start ${nodes.length === 1 ? 'the node in a terminal of its own' : `the nodes on ${listed([...new Set(nodes.map(({ host }) => host))])}, each in a terminal of its own`}, and wait for \`the node is ready\`. For a service, see docs/production.md${check.chartProblems.length === 0 ? ', or use `values.yaml` with Helm' : ''}.`,
     ...serverBlocks(writing),

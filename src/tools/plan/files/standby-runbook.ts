@@ -132,7 +132,7 @@ const drillStep = ({ plan, lockstep, file }: Writing<Plan>): Step => ({
 const rehearsalStep = ({ plan, lockstep }: Writing<Plan>): Step => ({
   title: 'Rehearse with your clients',
   parts: [
-    'A switchover swaps the primary and the standby without losing a record. Stop the transactional applications first. In a script, add `--force --to destination`, or `--force --to source`.',
+    'A switchover swaps the primary and the standby without losing a record. Stop the transactional applications first.',
     block(lockstep(`switchover${acceptedOf(plan)}`)),
     `${restartText(destinationOf(plan))} Then switch back, and restart the clients against the source.`,
     block(lockstep('switchover')),
@@ -142,12 +142,11 @@ const rehearsalStep = ({ plan, lockstep }: Writing<Plan>): Step => ({
 export function failoverStep({ plan, lockstep }: Writing<Plan>): Step {
   const parts = [
     block(lockstep('failover')),
-    'The command shows what it would lose, and asks. In a script, add `--force`. **A failover cannot be undone.** If clients can still write to the source, stop them first. If the source will return in time, wait, because mirroring resumes by itself.',
+    'The command shows what it would lose, and asks. **A failover cannot be undone.** If clients can still write to the source, stop them first. If the source will return in time, wait, because mirroring resumes by itself.',
     proposeSets(plan).sets.length > 0 &&
       'If a consistency set would not end at its cut, the command asks a second question, and a script needs `--allow-fallback`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/reference/exactly-once.md).',
     [
       restartText(destinationOf(plan)),
-      'Groups resume at the recovery point, and repeat later records.',
       plan.applications.streams.length > 0 && 'Start Kafka Streams with an empty `state.dir`.',
       plan.choice.mode === 'joined' && 'If no node can run, see docs/reference/kill-switch.md.',
     ]
