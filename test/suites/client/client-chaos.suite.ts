@@ -31,6 +31,8 @@ import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import type { Consumed } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
+/** All rounds of faults run within one test, so the usual timeout of a test is too short. */
+const LONG = { skip, timeout: 20 * 60_000 }
 /** The first ten faults of the default include a freeze, a kill, a late request and a foreign write. */
 const seed = chosenSeed(106)
 const LINK = 'west'
@@ -154,7 +156,7 @@ async function assertPromoted(topic: string): Promise<void> {
   }
 }
 
-test('after random faults, the mirrors have the committed records at their offsets and can be promoted', { skip }, t =>
+test('after random faults, the mirrors have the committed records at their offsets and can be promoted', LONG, t =>
   diagnosed(async () => {
     const { there, cluster } = fixture
     t.diagnostic(`LOCKSTEP_SEED=${seed}, Kafka ${cluster.version}`)

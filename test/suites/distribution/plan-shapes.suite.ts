@@ -86,6 +86,8 @@ for (const { mode, nodes, sourceNodes, options } of RUNS)
       await site.perform(
         command
           .replace(/^lockstep cutover.*/, '$& --allow-lockout')
+          // The source keeps running, so the operator must choose.
+          .replace(/^lockstep failback.*/, '$& --standby source')
           .replace(/^lockstep (drill|switchover).*/, '$& --accept LOCKOUT,ACCESS_UNKNOWN'),
       )
       if (!/^lockstep apply|link-both-ways/.test(command)) continue
