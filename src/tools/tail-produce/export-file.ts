@@ -77,10 +77,7 @@ export const batchOf = (records: readonly OutgoingRecord[]): Buffer =>
 function withOrigin({ offset, content }: RawRecord, origin: ExportFile['origin']): Buffer {
   const { clusterId, topicId, topic, partition } = origin
   const value = Buffer.from(JSON.stringify({ cluster_id: clusterId, topic_id: topicId, topic, partition, offset }))
-  const cursor = new RecordCursor(content)
-  cursor.nullableBytes()
-  cursor.nullableBytes()
-  const keyAndValue = content.subarray(0, cursor.position)
+  const { keyAndValue, cursor } = atHeaders(content)
   const count = varintOf(cursor.varint() + 1)
   const header = [varintOf(ORIGIN_HEADER.length), ORIGIN_HEADER, varintOf(value.length), value]
   return Buffer.concat([keyAndValue, count, cursor.rest(), ...header])
@@ -93,10 +90,7 @@ function withOrigin({ offset, content }: RawRecord, origin: ExportFile['origin']
 export function producedIdOf(content: Buffer, { topic, partition }: ExportFile['origin']): string | undefined {
   if (!content.includes(ORIGIN_HEADER)) return undefined
   const place = JSON.stringify({ topic, partition }).slice(1, -1)
-  const cursor = new RecordCursor(content)
-  cursor.nullableBytes()
-  cursor.nullableBytes()
-  const keyAndValue = content.subarray(0, cursor.position)
+  const { keyAndValue, cursor } = atHeaders(content)
   let count = cursor.varint()
   for (const start = cursor.position; count > 0; count--) {
     const [name, value] = [cursor.nullableBytes(), cursor.nullableBytes()]
@@ -104,6 +98,13 @@ export function producedIdOf(content: Buffer, { topic, partition }: ExportFile['
       return hash('sha256', Buffer.concat([keyAndValue, content.subarray(start, cursor.position)]), 'base64url')
   }
   return undefined
+}
+
+function atHeaders(content: Buffer): { keyAndValue: Buffer; cursor: RecordCursor } {
+  const cursor = new RecordCursor(content)
+  cursor.nullableBytes()
+  cursor.nullableBytes()
+  return { keyAndValue: content.subarray(0, cursor.position), cursor }
 }
 
 function varintOf(value: number): Buffer {

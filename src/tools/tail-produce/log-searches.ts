@@ -8,7 +8,7 @@ import { type ReadBatch, scanBatches } from '../../kafka/protocol/batches/batch-
 import { type RawRecord, rawRecordsIn } from '../../kafka/protocol/batches/raw-records.ts'
 import { verifyBatch } from '../../kafka/protocol/batches/verify-batch.ts'
 import { type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
-import { type ExportFile, producedIdOf, recordGroups } from './export-file.ts'
+import { type ExportFile, producedIdOf } from './export-file.ts'
 import { nameOf, type Place } from './fenced-producer.ts'
 
 const FETCH_BYTES = 1024 * 1024
@@ -141,13 +141,13 @@ export async function mirroredOffsets(
 
 /**
  * Resolves to a test for the outgoing records that the journal does not list, although the partition has them or gets
- * them from the `earlier` exports of this run. A journal stays at its cluster, but the produced records are mirrored
+ * them from the `earlier` records of this run. A journal stays at its cluster, but the produced records are mirrored
  * back, or are stranded and exported again.
  */
 export async function producedElsewhere(
   cluster: HostCluster,
   { file, ...place }: Place & { readonly file: ExportFile },
-  earlier: readonly ExportFile[],
+  earlier: AsyncIterable<RawRecord>,
 ): Promise<(record: RawRecord) => boolean> {
   const { origin } = file
   const isOwn = origin.clusterId && origin.clusterId === (await cluster.kafka.pool.metadata([], {})).clusterId
@@ -159,9 +159,7 @@ export async function producedElsewhere(
   for await (const { buffer, header } of batchesUpTo(cluster, place, { from, end, fence: undefined }))
     for (const { content } of isControl(header) ? [] : rawRecordsIn(buffer, header))
       found.add(producedIdOf(content, origin))
-  for (const other of earlier)
-    for await (const group of recordGroups(other, FETCH_BYTES))
-      for (const { content } of group) found.add(producedIdOf(content, origin))
+  for await (const { content } of earlier) found.add(producedIdOf(content, origin))
   found.delete(undefined)
   return ({ content }) => found.has(producedIdOf(content, origin))
 }

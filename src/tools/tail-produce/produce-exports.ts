@@ -97,8 +97,8 @@ class Run {
     const results = new Map<Target, Produced>()
     for (const target of targets) {
       const isShared = await mirroredOffsets(this.#cluster, target, target.file, this.#options.except)
-      const earlier = [...results.keys()].flatMap(other => (nameOf(other) === nameOf(target) ? other.file : []))
-      const isElsewhere = await producedElsewhere(this.#cluster, target, earlier)
+      const earlier = [...results.keys()].filter(other => nameOf(other) === nameOf(target))
+      const isElsewhere = await producedElsewhere(this.#cluster, target, this.#unskipped(earlier))
       this.#mirrored.set(target, record => isShared(record.offset) || isElsewhere(record))
       results.set(target, await this.#pass(journal, target, async () => {}))
     }
@@ -152,6 +152,11 @@ class Run {
       result.produced += missing.length
     }
     return result
+  }
+
+  async *#unskipped(targets: readonly Target[]): AsyncGenerator<OutgoingRecord> {
+    for (const { file, batchBytesMax } of targets)
+      for await (const group of recordGroups(file, batchBytesMax)) yield* group.filter(record => !this.#skips(record))
   }
 
   #skips({ transaction }: OutgoingRecord): boolean {

@@ -21,6 +21,8 @@ import { administer } from '../../support/scenarios/peers-fixture.ts'
 import {
   batch,
   exportOf,
+  marker,
+  of,
   type ReadRecord,
   type TailSite,
   TIME_MS,
@@ -99,14 +101,18 @@ test('the cluster that made an export recognizes its records without a journal, 
   deepEqual(values, ['common', 'a', 'b', 'c', 'd'])
 })
 
+async function producedFrom(path) {
+  const { value: produced } = await recordGroups(await openExport(path), 1000).next()
+  const bytes = buildRawBatch(produced, 'none')
+  bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17)
+  return bytes
+}
+
 test('records that were produced from an export, and then stranded and exported again, are written once', async () => {
   for (const [topic, runs] of Object.entries({ together: [[0, 1]], apart: [[0], [1]] })) {
     await site.createTopic(topic)
     const first = await exportOf(site.exportDirectory, topic, [batch(0, ['a', 'b'])])
-    const { value: produced } = await recordGroups(await openExport(first), 1000).next()
-    const again = buildRawBatch(produced, 'none')
-    again.writeUInt32BE(crc32c(again.subarray(21)), 17)
-    const second = await exportOf(site.exportDirectory, topic, [again, batch(2, ['c'])])
+    const second = await exportOf(site.exportDirectory, topic, [await producedFrom(first), batch(2, ['c'])])
     for (const run of [...runs, [0, 1]]) {
       const paths = run.map(index => [first, second][index] ?? '')
       const { code, err } = await tailProduce(site.bootstrap, paths)
@@ -115,4 +121,15 @@ test('records that were produced from an export, and then stranded and exported 
     const values = (await site.read(topic)).map(({ value }) => value)
     deepEqual(values, ['a', 'b', 'c'], topic)
   }
+})
+
+test('a record that --skip-transactions skips in one export is written from a later one that has it without a transaction', async () => {
+  await site.createTopic('skipped')
+  const batches = [batch(0, ['a'], of(7n)), batch(1, ['b']), marker(2, 7n, 'commit')]
+  const first = await exportOf(site.exportDirectory, 'skipped', batches)
+  const second = await exportOf(site.exportDirectory, 'skipped', [await producedFrom(first)])
+  const { code, err } = await tailProduce(site.bootstrap, [first, second, '--skip-transactions'])
+  deepEqual(code, 0, err)
+  const values = (await site.read('skipped')).map(({ value }) => value)
+  deepEqual(values, ['b', 'a'])
 })

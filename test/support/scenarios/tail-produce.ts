@@ -52,9 +52,9 @@ export const batch = (baseOffset: number, values: readonly string[], more: Parti
     ...more,
   })
 
-const of = (producerId: bigint): Partial<BatchInput> => ({ producerId, producerEpoch: 0, transactional: true })
+export const of = (producerId: bigint): Partial<BatchInput> => ({ producerId, producerEpoch: 0, transactional: true })
 
-const marker = (offset: number, producerId: bigint, type: 'commit' | 'abort'): Buffer =>
+export const marker = (offset: number, producerId: bigint, type: 'commit' | 'abort'): Buffer =>
   buildEndMarker({ type, producerId, offset, producerEpoch: 0, coordinatorEpoch: 0, timestamp: 0n, leaderEpoch: 0 })
 
 let exportTimeMs = TIME_MS
