@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { FakeKafka } from '../../adapters/source/fakes/fake-kafka.ts'
 import { systemClock } from '../../core/async/clock.ts'
 import { silentLogger } from '../../core/logger.ts'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { MetadataApi } from '../protocol/messages/03-metadata.ts'
 import { type KafkaClient, openKafkaClient } from './kafka-client.ts'
 import { parseClientProperties } from './properties/parse-client-properties.ts'
@@ -34,6 +35,26 @@ test('a client with declared APIs sends no others', async t => {
   const client = await connect(t, new Set([MetadataApi.key]))
   deepEqual((await client.describeTopics(['orders'])).length, 1)
   await rejects(client.describeAcls(), /DescribeAclsRequest is not among the declared APIs/)
+})
+
+test('a denial names the user and the cluster once, and another error stays as it is', async t => {
+  const properties = {
+    'bootstrap.servers': '127.0.0.1:1,127.0.0.1:2',
+    'security.protocol': 'SASL_PLAINTEXT',
+    'sasl.mechanism': 'PLAIN',
+    'sasl.username': 'alice',
+    'sasl.password': 'secret',
+  }
+  const environment = { clientId: 'test', clock: systemClock, random: Math.random, logger: silentLogger }
+  const client = openKafkaClient(new Map(Object.entries(properties)), environment)
+  t.after(() => client.close())
+  const failing = (failure: SourceError['failure']) =>
+    client.timeout.run(() => Promise.reject(new SourceError(failure, 'no')))
+  await rejects(
+    client.timeout.run(() => failing('authorization')),
+    { message: 'no (user "alice" at 127.0.0.1:1)' },
+  )
+  await rejects(failing('retriable'), { message: 'no' })
 })
 
 test("librdkafka's properties are translated, and those of consumers are ignored", () => {
