@@ -28,7 +28,7 @@ export class WayBackCheck {
     const names = ofPeer.flatMap(({ mirrorTopic, state, chain }) =>
       state === 'ACTIVE' && chain[0]?.topic === mirrorTopic ? mirrorTopic : [],
     )
-    if (this.#denied.length > 0 || this.#clock.monotonicMs() >= this.#dueMs) {
+    if (this.#clock.monotonicMs() >= this.#dueMs || (await this.#seemsGranted(source, names, signal))) {
       this.#denied = await this.#deniedOf(source, names, signal)
       this.#dueMs = this.#clock.monotonicMs() + names.length * PERIOD_MS_PER_TOPIC
     }
@@ -38,6 +38,13 @@ export class WayBackCheck {
       `after a switchover or a failback, the link could not read ${listed(this.#denied, 3)}. At the standby, grant ` +
       `${user === undefined ? "the link's principal" : `the user "${user}"`} READ and DESCRIBE_CONFIGS on the mirrors, and DESCRIBE on the groups, or remove a DENY that overrides them`
     return [{ code: 'AUTHORIZATION_ERROR', message }]
+  }
+
+  /** One denied topic stands for all, so that the error ends soon after a grant. */
+  async #seemsGranted(source: SourceCluster, names: readonly string[], signal: AbortSignal): Promise<boolean> {
+    const [first] = this.#denied
+    if (first === undefined) return false
+    return !names.includes(first) || (await this.#deniedOf(source, [first], signal)).length === 0
   }
 
   /** A topic that cannot be described for another reason keeps its last result. */
