@@ -19,9 +19,6 @@ export class RestFailure extends Error {
 
 /** No complete response arrived. A request that changes something may still have been carried out. */
 export class NodeUnreachable extends Error {
-  /** Replaces the usual advice. */
-  hint: string | undefined
-
   constructor(url: string, reason: string, cause?: unknown) {
     super(`cannot reach a Lockstep node at ${url}: ${reason}`, { cause })
     this.name = 'NodeUnreachable'

@@ -23,12 +23,23 @@ export class Interrupted extends Error {
   }
 }
 
+/** A command cannot do without the nodes of one cluster, so neither another node nor the kill switch would help. */
+export class NodesNeeded extends Error {
+  readonly hint: string
+
+  constructor(cause: NodeUnreachable, cluster: string | undefined) {
+    super(cause.message, { cause })
+    this.name = 'NodesNeeded'
+    this.hint = `start the Lockstep nodes of ${cluster === undefined ? 'that cluster' : `"${cluster}"`}, and repeat the command`
+  }
+}
+
 /** The exit code that stands for `error`. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof UsageError) return EXIT.usage
   if (error instanceof PartlyFailed) return EXIT.partly
   if (error instanceof Interrupted) return EXIT.interrupted
-  return error instanceof NodeUnreachable ? EXIT.unreachable : EXIT.failed
+  return error instanceof NodeUnreachable || error instanceof NodesNeeded ? EXIT.unreachable : EXIT.failed
 }
 
 /** What standard error gets: what happened, and what can be done about it. */
@@ -37,7 +48,8 @@ export function failureText(error: unknown): string {
   const message = error instanceof RestFailure ? withFlags(error.message) : messageOf(error)
   const link = /^The cluster link doesn't exist: '(.*)'\.$/.exec(message)?.[1]
   const text = `Error: ${link === undefined ? message : `cluster link "${link}" not found`}\n`
-  if (error instanceof NodeUnreachable) return `${text}Hint: ${error.hint ?? UNREACHABLE_HINT}\n`
+  if (error instanceof NodeUnreachable) return `${text}Hint: ${UNREACHABLE_HINT}\n`
+  if (error instanceof NodesNeeded) return `${text}Hint: ${error.hint}\n`
   return error instanceof RestFailure && error.hint ? `${text}Hint: ${withFlags(error.hint)}\n` : text
 }
 

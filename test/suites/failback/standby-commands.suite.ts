@@ -184,9 +184,11 @@ async function disasterAndReturn([lostName, keptName]: readonly ['east' | 'west'
   deepEqual([again.result, again.cluster_id, again.topics.length], ['COMPLETED', kept.node.clusterId, TOPICS.length])
   await fill(kept, 'orders', `after-${lostName}`)
   match((await lockstep('status')).all, new RegExp(`Protected NO Primary "${keptName}".*lockstep failback`))
-  const early = await lockstep('failback --force')
-  equal(early.code, 4)
-  match(early.all, new RegExp(`Hint: start the Lockstep nodes of "${lostName}"`))
+  for (const command of ['failback --force', `switchover --force --to ${lostName}`]) {
+    const early = await lockstep(command)
+    equal(early.code, 4)
+    match(early.all, new RegExp(`Hint: start the Lockstep nodes of "${lostName}"`))
+  }
 
   await lost.node.start()
   await eventually(async () => deepEqual(await codesOf(), ['NO_STANDBY']))

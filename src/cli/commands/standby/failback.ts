@@ -76,12 +76,11 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   const all = preview.filter(row => !gone.includes(row))
   printWarnings(people, gone.length > 0 ? [keptText(side, gone)] : [])
   let rows = all.filter(isWanted)
-  const isChosen = options.standby !== undefined || !other
   // After a test failover, the cluster that has taken over last is not the one that the clients use.
-  const use = other && !isChosen ? await signOfUse(side, other.side, rows) : undefined
-  const doubts = other && use ? [`${use}.\n${choiceText(side, other.side)}`] : []
-  if (doubts.length > 0 && !options.dryRun)
-    throw new UsageError(`the clients may still use the old primary, so nothing was changed. ${doubts.join()}`)
+  const guessed = options.standby === undefined ? other?.side : undefined
+  const doubt = guessed && (await doubtOf(side, guessed, rows))
+  if (doubt && !options.dryRun)
+    throw new UsageError(`the clients may still use the old primary, so nothing was changed. ${doubt}`)
   const print = (result: string, more: object = {}): void => {
     if (context.format !== 'human')
       printData(context, { link_name: pair.name, cluster_id: side.clusterId, result, topics: rows, ...more })
@@ -97,8 +96,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
     printText(people.terminal, impact(rows.filter(row => !isRefused(row))))
     printWarnings(people, [
       ...warningsOf(withRefusals(rows)),
-      ...[historyRefusal(rows, recopy) ?? []].flat(),
-      ...doubts,
+      ...[historyRefusal(rows, recopy) ?? [], doubt ?? []].flat(),
     ])
     print('DRY_RUN')
     return rows.some(isRefused) ? EXIT.partly : EXIT.ok
@@ -112,8 +110,8 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
       // The copies that an interrupted run has begun must complete before the next topics are deleted.
       rehearsed: all.filter(row => isWanted(row) || (rows.some(one => !isRefused(one)) && isCopying(mirrors, row))),
       confirm: async chosen => {
-        const doubt = other && !isChosen ? `\n${testFailoverText(side, other.side)}` : ''
-        const question = `${impact(chosen)}${doubt}\nFence the producers of ${sideText(side)}, and continue?`
+        const caution = guessed ? `\n${testFailoverText(side, guessed)}` : ''
+        const question = `${impact(chosen)}${caution}\nFence the producers of ${sideText(side)}, and continue?`
         if (chosen.length > 0) await ask(side, options, { warnings: warningsOf(chosen), question })
         return true
       },
@@ -154,10 +152,15 @@ async function signOfUse(side: Side, primary: Side, rows: readonly AlterRow[]): 
   return failedOver.length > 0 && !wasLost ? `${sideText(side)} still responded during the failover` : undefined
 }
 
-const choiceText = (side: Side, primary: Side): string =>
-  'Name the future standby. Its producers are fenced, and its new records are exported and removed.\n' +
-  `If the clients have moved, add: --standby ${wordOf(side)}\n` +
-  `If the failover was only a test, add: --standby ${wordOf(primary)}`
+async function doubtOf(side: Side, primary: Side, rows: readonly AlterRow[]): Promise<string | undefined> {
+  const sign = await signOfUse(side, primary, rows)
+  if (sign === undefined) return undefined
+  return (
+    `${sign}.\nName the future standby. Its producers are fenced, and its new records are exported and removed.\n` +
+    `If the clients have moved, add: --standby ${wordOf(side)}\n` +
+    `If the failover was only a test, add: --standby ${wordOf(primary)}`
+  )
+}
 
 const testFailoverText = (side: Side, primary: Side): string =>
   `If the failover was only a test, and your clients still use ${sideText(side)}, answer no, and add --standby ${wordOf(primary)}.`

@@ -54,7 +54,8 @@ export const failover: CommandAction<Options> = async (context, _args, options) 
   const isUrgent = ({ sides: [own] }: Pair): boolean =>
     options.to === undefined && isStandby(own) && isSourceLost(own.link)
   const pair = await findPair(context, options, { isEnough: hasStandby, isUrgent })
-  const side = options.to === undefined ? standbyOf(pair) : namedSide(pair, options.to, '--to')
+  // The usual hint names the kill switch, which can fail over without a node.
+  const side = options.to === undefined ? standbyOf(pair) : namedSide(pair, options.to, '--to', ({ error }) => error)
   const preview = side ? await dryRun(side, options) : []
   if (!side || preview.length === 0) return await reportEarlier(pair, side, options)
   const accepted = preview.filter(row => !isRefused(row))

@@ -8,6 +8,7 @@ import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { standbyCount, stoppedCount } from '../../../rest/text/protection-text.ts'
 import { type CommandContext, type GlobalOptions, withEndpoint } from '../../context.ts'
 import { type NamedEndpoint, resolvePair } from '../../endpoint.ts'
+import { NodesNeeded } from '../../failure.ts'
 import { chooseLink, linkNamesOf } from '../../only-link.ts'
 import { printWarnings } from '../../output.ts'
 import { UsageError } from '../../usage-error.ts'
@@ -146,12 +147,9 @@ function mostTelling(context: CommandContext, silent: readonly Silent[]): unknow
   return thrown
 }
 
-/** The error of a command that cannot do without this cluster, so that no other node or the kill switch would help. */
-export function neededNodes({ endpoint: { name }, error }: Silent): unknown {
-  if (error instanceof NodeUnreachable)
-    error.hint = `start the Lockstep nodes of ${name === undefined ? 'that cluster' : `"${name}"`}, and repeat the command`
-  return error
-}
+/** The error of a command that cannot do without this cluster. */
+export const neededNodes = ({ endpoint, error }: Silent): unknown =>
+  error instanceof NodeUnreachable ? new NodesNeeded(error, endpoint.name) : error
 
 /** The record of a stopped mirror outlives its topic, and then says nothing about the primary. */
 export async function mirrorsOf({ context, link }: Side): Promise<MirrorData[]> {
@@ -204,13 +202,13 @@ export const msSinceSwitch = (mirrors: readonly MirrorData[]): number =>
 export const restartText = (side: Side): string =>
   `Stop the clients, then change their address to ${sideText(side)}, then start them.`
 
-/** `flag` is the option that gave the name or the cluster id. */
-export function namedSide({ sides, silent }: Pair, wanted: string, flag: string): Side {
+/** `flag` is the option that gave the name or the cluster id. `errorOf` is for a cluster that could not be read. */
+export function namedSide({ sides, silent }: Pair, wanted: string, flag: string, errorOf = neededNodes): Side {
   const isNamed = ({ name, flags }: NamedEndpoint): boolean => wanted === name || wanted === flags.context
   const side = sides.find(({ endpoint, clusterId }) => isNamed(endpoint) || clusterId === wanted)
   if (side) return side
   const lost = silent.find(({ endpoint }) => isNamed(endpoint) || wanted === remoteIdOf(sides[0].link))
-  if (lost) throw flag === '--standby' ? neededNodes(lost) : lost.error
+  if (lost) throw errorOf(lost)
   throw new UsageError(`${flag} must name a cluster of the context: ${sides.map(sideText).join(' or ')}`)
 }
 
