@@ -72,6 +72,9 @@ export function parseNameFilters(text: string, kind: FilterKind): NameFilter[] {
   return filters
 }
 
+export const groupFiltersOf = (configs: { must(key: 'consumer.offset.group.filters'): string }): NameFilter[] =>
+  parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+
 /** Undefined if the peer publishes no filters, or this version cannot parse them. */
 export function parsePublishedFilters(text: string | undefined, kind: FilterKind): NameFilter[] | undefined {
   if (text === undefined) return undefined

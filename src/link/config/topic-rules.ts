@@ -3,7 +3,7 @@ import { CANARY_PREFIX } from '../../core/vocabulary/canary-names.ts'
 import { isMskConnectOffsets } from '../../core/vocabulary/connect-topics.ts'
 import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
-import { isSelected, isSelectedFor, type NameFilter, parseNameFilters } from './name-filters.ts'
+import { groupFiltersOf, isSelected, isSelectedFor, type NameFilter } from './name-filters.ts'
 
 /** Topic configs that always equal the source's. */
 export const alwaysCopied = [
@@ -82,6 +82,6 @@ export const groupPrefixOf = (configs: LinkConfigs): string =>
 /** Returns a predicate that is true for the local groups that the link syncs. */
 export function syncedGroups(configs: LinkConfigs): (group: string) => boolean {
   const prefix = groupPrefixOf(configs)
-  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const filters = groupFiltersOf(configs)
   return group => group.startsWith(prefix) && isSelectedFor(filters, group.slice(prefix.length), 'LOCAL_MIRROR')
 }

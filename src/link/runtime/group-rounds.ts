@@ -2,7 +2,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { TaskError } from '../api/statuses.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
-import { parseNameFilters } from '../config/name-filters.ts'
+import { groupFiltersOf } from '../config/name-filters.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
 import type { SourceCluster } from '../ports/index.ts'
 import type { PrimarySides } from '../remote/status/primary-sides.ts'
@@ -96,9 +96,6 @@ export function remoteMirrorsRound(parts: Parts, link: GroupSyncingLink, kind: G
     return await syncRemoteMirrorOffsets({ ...groupsOf(parts, link, kind), link: record, readStatus, signal })
   }
 }
-
-const groupFiltersOf = (configs: LinkConfigs) =>
-  parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
 
 /** What the group offset sync needs of a link, also for previews. */
 export function groupsOf(parts: Parts, link: Omit<GroupSyncingLink, 'status'>, kind: GroupKind) {

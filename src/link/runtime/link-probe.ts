@@ -91,7 +91,8 @@ export class LinkProbe {
       this.#set(unreachable ? this.#partly(unreachable) : healthyLink)
     } catch (error) {
       if (!this.#abort.signal.aborted) this.#failed(error)
-      backoffMs = Math.min(this.#backoff.nextMs(), this.#health.state === 'FAILED' ? REPAIRED_MS : backoffMs)
+      backoffMs = this.#backoff.nextMs()
+      if (this.#health.state === 'FAILED') backoffMs = Math.min(backoffMs, REPAIRED_MS)
     }
     this.#running = undefined
     this.#endedMs = clock.monotonicMs()

@@ -12,7 +12,7 @@ import {
 import { compareUnmoved, revokedUsers } from '../../comparison/compare-unmoved.ts'
 import { EffectiveAccess } from '../../comparison/effective-access.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
 import { type AccessFacts, type AccessRules, type AclBinding, type SourceCluster, unread } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
@@ -191,7 +191,7 @@ async function destinationAccess(context: Context, linkId: Uuid, topics: Topics)
 /** `read` are the source topics in which a group with members has offsets. */
 async function syncedGroups({ source, configs, topics, signal }: Reading): Promise<Found & { read?: Set<string> }> {
   if (!configs.must('consumer.offset.sync.enable')) return { resources: [] }
-  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const filters = groupFiltersOf(configs)
   const listing = await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)
   const selected = new Set(topics.map(({ sourceTopic }) => sourceTopic))
   const read = new Set<string>()

@@ -6,7 +6,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { decidingFilters, parseNameFilters } from '../../config/name-filters.ts'
+import { decidingFilters, groupFiltersOf } from '../../config/name-filters.ts'
 import { groupPrefixOf, syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -15,7 +15,7 @@ import type { ReadingGroups } from '../../tasks/groups/source-groups.ts'
 
 /** An EXCLUDE filter shows that the operator has decided about the group. */
 export function unselectedGroups(configs: LinkConfigs, { groups, unread = [] }: ReadingGroups): Finding[] {
-  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const filters = groupFiltersOf(configs)
   const isDecided = (id: string): boolean => Object.values(decidingFilters(filters, id)).some(Boolean)
   const reading = groups.flatMap(({ groupId, isSynced }) => (isSynced ? [] : groupId))
   const about = (status: Finding['status'], ids: readonly string[], fact: string, remedy = ''): Finding[] =>

@@ -4,7 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { CheckList } from '../../api/check-list.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import {
   aclSyncApis,
@@ -112,7 +112,7 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
         'Start all brokers of the remote cluster.',
       )
     // DESCRIBE on the cluster lists a group whose offsets the link may not read.
-    const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+    const filters = groupFiltersOf(configs)
     const selected = groups.flatMap(({ groupId }) => (isSelectedFor(filters, groupId, 'LOCAL_MIRROR') ? groupId : []))
     const { failures } = await source.groupOffsets(selected)
     const denied = selected.filter(group => failures.get(group)?.failure === 'authorization')

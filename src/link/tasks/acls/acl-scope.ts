@@ -2,7 +2,7 @@
 
 import { isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { isSelected, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
+import { groupFiltersOf, isSelected, type NameFilter, parseNameFilters } from '../../config/name-filters.ts'
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import { isDeny, limits } from './withheld-acls.ts'
@@ -67,7 +67,7 @@ export function aclsInScope(
 ): Set<AclBinding> {
   const topics = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
   // A group that has moved is excluded from the offset sync, and still needs its ACLs.
-  const groups = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters').filter(isInclude)
+  const groups = groupFiltersOf(configs).filter(isInclude)
   const names = new Set(mirrored)
   const own = linkOnlyPrincipals(users, acls, configs.must('mirror.produce.forwarding.enable'))
   const ofTopics = acls.filter(

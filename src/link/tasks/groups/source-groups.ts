@@ -1,7 +1,7 @@
 /** Finds the consumer and share groups of the source that have offsets in the topics of some mirrors. */
 import type { Clock } from '../../../core/async/clock.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
+import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
 import type { GroupOffset, SourceCluster, SourceGroupListing } from '../../ports/index.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { GroupActivity } from './group-activity.ts'
@@ -50,7 +50,7 @@ export async function readingGroups(link: GroupsQuery): Promise<ReadingGroup[]> 
 export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
   const { source, configs, signal, groupActivity } = link
   const topics = new Set(link.mirrors.map(({ sourceTopic }) => sourceTopic))
-  const filters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+  const filters = groupFiltersOf(configs)
   const listing = configs.must('consumer.offset.sync.enable')
     ? await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)
     : await source.listGroups(signal)

@@ -13,7 +13,7 @@ import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { CheckList } from '../../../link/api/check-list.ts'
 import { connectionSettings } from '../../../link/config/connection-settings.ts'
 import { type LinkConfigs, parseLinkConfigs } from '../../../link/config/link-configs.ts'
-import { isSelected, type NameFilter, parseNameFilters } from '../../../link/config/name-filters.ts'
+import { groupFiltersOf, isSelected, type NameFilter, parseNameFilters } from '../../../link/config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../../link/config/topic-rules.ts'
 import {
   aclSyncApis,
@@ -94,7 +94,7 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
 
     const scan = await scanCluster(access)
     const topicFilters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
-    const groupFilters = parseNameFilters(configs.must('consumer.offset.group.filters'), 'groupFilters')
+    const groupFilters = groupFiltersOf(configs)
     const matching = scan.topics.filter(({ name }) => !isNeverMirrored(name) && isSelected(topicFilters, name))
     const names = matching.map(({ name }) => name)
     const leftOut = names.filter(name => isLeftOutOfAutoCreate(name, topicFilters))
