@@ -101,7 +101,7 @@ test('the cluster that made an export recognizes its records without a journal, 
   deepEqual(values, ['common', 'a', 'b', 'c', 'd'])
 })
 
-async function producedFrom(path) {
+async function producedFrom(path: string) {
   const { value: produced } = await recordGroups(await openExport(path), 1000).next()
   const bytes = buildRawBatch(produced, 'none')
   bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17)
