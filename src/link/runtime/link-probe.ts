@@ -24,8 +24,8 @@ export interface LinkProbeOptions {
 /** The minimum interval between the last probe and one that a connection error triggers. */
 const SOONEST_MS = 1000
 
-/** An operator who has replaced a password file waits at most this long for the link to recover. */
-const REPAIRED_MS = 10_000
+/** With its jitter, the link reports an error for less than 10 seconds after the cause is gone. */
+const BACKOFF_MS_MAX = 8000
 
 export class LinkProbe {
   /** The result of the last probe that succeeded. */
@@ -44,7 +44,7 @@ export class LinkProbe {
   constructor(options: LinkProbeOptions) {
     this.#options = options
     this.#periodMs = options.settings().periodMs
-    this.#backoff = new Backoff({ initialMs: 1000, maxMs: 60_000, random: options.random })
+    this.#backoff = new Backoff({ initialMs: 1000, maxMs: BACKOFF_MS_MAX, random: options.random })
   }
 
   get health(): LinkHealth {
@@ -92,7 +92,6 @@ export class LinkProbe {
     } catch (error) {
       if (!this.#abort.signal.aborted) this.#failed(error)
       backoffMs = this.#backoff.nextMs()
-      if (this.#health.state === 'FAILED') backoffMs = Math.min(backoffMs, REPAIRED_MS)
     }
     this.#running = undefined
     this.#endedMs = clock.monotonicMs()

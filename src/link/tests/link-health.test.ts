@@ -104,18 +104,22 @@ test('a link that may describe none of its topics any more has an authorisation 
   await fixture.engine.stop()
 })
 
-test('a failed link recovers within 10 seconds, however long it has failed', async () => {
-  const { fixture, link } = await mirroring()
-  for (const seconds of [600, 307, 321]) {
-    fixture.source.failure = { failure: 'login', message: 'invalid credentials' }
-    await fixture.clock.advance(seconds * 1000)
-    equal(link().state, 'FAILED')
-    fixture.source.failure = undefined
-    await fixture.clock.advance(10_000)
-    equal(link().state, 'ACTIVE')
-  }
-  await fixture.engine.stop()
-})
+for (const [failure, state] of [
+  ['login', 'FAILED'],
+  ['tcp', 'UNAVAILABLE'],
+] as const)
+  test(`a link that is ${state} recovers within 10 seconds, however long it has been so`, async () => {
+    const { fixture, link } = await mirroring()
+    for (const seconds of [600, 407, 421]) {
+      fixture.source.failure = { failure, message: 'refused' }
+      await fixture.clock.advance(seconds * 1000)
+      equal(link().state, state)
+      fixture.source.failure = undefined
+      await fixture.clock.advance(10_000)
+      equal(link().state, 'ACTIVE')
+    }
+    await fixture.engine.stop()
+  })
 
 test('credentials that are revoked and given again, and a source that has moved, heal by a change of the settings', async () => {
   const { fixture, source, link } = await mirroring()
