@@ -73,6 +73,7 @@ export function groupUpkeepRound(parts: Parts, link: GroupSyncingLink): SyncTask
       return []
     }
     const mirrors = parts.desired.mirrorsOf(link.linkId)
+    if (mirrors.every(({ state }) => state === 'STOPPED')) link.groupStates.forgetRounds()
     const rounds = groupKinds.map(kind =>
       keepGroupOffsets({ ...groupsOf(parts, link, kind), signal }, mirrors, { checksAll: false }),
     )

@@ -529,6 +529,23 @@ test('the recovery point ages while a group cannot be read, although the mirrors
   ok(ageSeconds() <= 10)
 })
 
+test('an outage before a failover does not date the recovery point of later mirrors', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.loseSource()
+  await fixture.pass(60)
+  await fixture.failOver()
+  await fixture.pass(600)
+  fixture.source.failure = undefined
+  await fixture.pass(60)
+  fixture.source.addTopic('refunds', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  await fixture.pass(1, 1)
+  fixture.source.deniedGroups.add('billing')
+  await fixture.pass(90)
+  const { ageMs, awaitsGroups } = fixture.engine.describeLink('west').recoveryPoint ?? {}
+  deepEqual([ageMs, awaitsGroups], [null, true])
+})
+
 test('the age is unknown while a mirror is in its first copy', async () => {
   const fixture = await RecoveryFixture.start()
   fixture.source.addTopic('refunds', 1)

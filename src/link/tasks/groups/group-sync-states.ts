@@ -80,6 +80,11 @@ export class GroupSyncStates {
     this.configs.clear()
   }
 
+  /** The rounds over mirrors that have stopped say nothing about those of a later switchover. */
+  forgetRounds(): void {
+    this.#rounds.clear()
+  }
+
   noteRound(kind: GroupKind, startMs: number, { isComplete }: { readonly isComplete: boolean }): void {
     this.#rounds.set(kind, isComplete ? { completeMs: startMs } : { failedMs: startMs, ...this.#rounds.get(kind) })
   }
