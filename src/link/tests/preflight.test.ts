@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import type { OperationalError } from '../../core/errors.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { syncing } from '../fakes/groups-fixture.ts'
-import type { SourceFailure } from '../ports/index.ts'
+import { SourceError, type SourceFailure } from '../ports/index.ts'
 
 async function started() {
   const fixture = new EngineFixture()
@@ -180,6 +180,18 @@ test('the syncs that a link asks for are tried', async () => {
   match((await preflight(syncing)).found('GROUPS')?.message ?? '', /not authorized to read the offsets of 1 group.*app/)
   fixture.source.acls = { kind: 'security-disabled' }
   equal((await preflight(acls)).state('ACLS'), 'WARNING')
+  await fixture.engine.stop()
+})
+
+test('a source without groups gets a warning only if it may hide them from the link', async () => {
+  const { fixture, preflight } = await started()
+  equal((await preflight(syncing)).state('GROUPS'), 'PASSED')
+  Object.defineProperty(fixture.source, 'acls', {
+    get: () => {
+      throw new SourceError('authorization', 'not authorized for the cluster')
+    },
+  })
+  match((await preflight(syncing)).found('GROUPS')?.hint ?? '', /DESCRIBE on the groups or on the cluster/)
   await fixture.engine.stop()
 })
 

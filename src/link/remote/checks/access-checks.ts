@@ -122,7 +122,8 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
         `The link is not authorized to read the offsets of ${denied.length} group(s): ${some(denied)}.`,
         grantHint('DESCRIBE on these groups'),
       )
-    else if (groups.length > 0) checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
+    else if (groups.length > 0 || (await seesAllGroups(source)))
+      checks.passed('GROUPS', `The link found ${groups.length} group(s).`)
     else
       checks.warn(
         'GROUPS',
@@ -133,6 +134,13 @@ async function checkGroups(checks: CheckList, survey: SourceSurvey, { configs, s
     checks.warn('GROUPS', `Groups of the remote cluster cannot be listed: ${messageOf(error)}.`, hint)
   }
 }
+
+/** Kafka requires DESCRIBE on the cluster to describe ACLs, and lists every group to a principal that has it. */
+const seesAllGroups = (source: SourceCluster): Promise<boolean> =>
+  source.describeAcls().then(
+    () => true,
+    () => false,
+  )
 
 async function checkAcls(checks: CheckList, survey: SourceSurvey, { configs, source }: AccessSubject): Promise<void> {
   if (!configs.must('acl.sync.enable')) {
