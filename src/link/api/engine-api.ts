@@ -555,7 +555,7 @@ export interface GroupOffsetView {
   readonly topic: string
   readonly partition: number
   readonly sourceOffset: number
-  /** The offset that the link wrote last, and when. Null if it has written none since the node started. */
+  /** The offset that the link synced last, and its last write. Null if it has written none since the node started. */
   readonly syncedOffset: number | null
   readonly syncedTimeMs: number | null
   readonly clamped: boolean

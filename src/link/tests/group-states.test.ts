@@ -63,6 +63,15 @@ test('a group that is adopted while it has members returns to the offset that wa
   deepEqual([states(fixture), here(fixture, 'billing')], [['SYNCED'], { 'orders/0': 5 }])
 })
 
+test("a client's commit that equals the commit at the source is shown as the synced one", async t => {
+  const fixture = await synced(t)
+  fixture.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 8, metadata: '' }])
+  fixture.source.groups.get('billing')?.set('orders/0', { offset: 8, metadata: '' })
+  await round(fixture)
+  const [row] = fixture.engine.listGroupOffsets('west')
+  deepEqual([row?.state, row?.sourceOffset, row?.syncedOffset], ['SYNCED', 8, 8])
+})
+
 test('an offset that is deleted here is not SYNCED, even before the next round', async t => {
   const fixture = await synced(t)
   fixture.cluster.groups.delete('billing')

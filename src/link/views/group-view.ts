@@ -43,12 +43,14 @@ export function recordedView(
     readProblem: _,
     rewind: __,
     confirmedTimeMs,
-    syncedOffset = null,
+    syncedOffset: written = null,
     syncedTimeMs = null,
     reason = null,
     ...row
   } = status
   const ageMs = confirmedTimeMs === undefined ? null : Math.max(0, nowMs - confirmedTimeMs)
+  // The link writes nothing if a client here has committed the same offset.
+  const syncedOffset = written !== null && row.state === 'SYNCED' ? commit.offset : written
   const view = { ...row, sourceOffset: commit.offset, syncedOffset, syncedTimeMs, ageMs, reason }
   const problem = row.state === 'SYNCED' && row.topicType === 'LOCAL_MIRROR' ? configs.problemOf(row.group) : undefined
   return problem ? { ...view, state: problem.changesDelivery ? 'INCOMPLETE' : 'SYNCED', reason: problem.reason } : view
