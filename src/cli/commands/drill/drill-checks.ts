@@ -3,7 +3,7 @@
 import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
 import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
-import { optionalSubjects } from '../../../core/vocabulary/findings.ts'
+import { type OptionalSubject, optionalSubjects } from '../../../core/vocabulary/findings.ts'
 import type { HealthCode } from '../../../core/vocabulary/health-reasons.ts'
 import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
 import type { GroupSyncState } from '../../../core/vocabulary/link-states.ts'
@@ -267,8 +267,16 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
       ? 'WARNING'
       : (warningRowOf(code)?.drill ?? 'WARNING')
   }
+  const isRead = (what: OptionalSubject): boolean =>
+    !findings?.some(({ code, subject }) => code === 'ACCESS_UNKNOWN' && subject === what)
+  const compared = [
+    syncsGroups && 'groups',
+    'ACLs',
+    isRead('SCRAM users') && 'users',
+    isRead('client quotas') && 'quotas',
+  ].filter(Boolean)
   return {
-    summary: `Log start offsets, ${syncsGroups ? 'groups, ' : ''}ACLs, users and quotas`,
+    summary: `${['Log start offsets', ...compared.slice(0, -1)].join(', ')} and ${compared.at(-1)}`,
     findings: [
       ...(findings?.map(each => ({
         ...found(statusOf(each), `${each.subject}: ${each.message}`, { code: each.code ?? 'CLUSTERS_DIFFER' }),

@@ -62,6 +62,7 @@ test('a healthy link passes, with its lag as the cost', async () => {
 test('quotas that the documented permissions hide are listed as not tested, and do not lower the result', async () => {
   const report = await drillWith({ verification: finding('INFO', 'ACCESS_UNKNOWN', 'client quotas') })
   deepEqual([report.result, report.not_tested.at(-1)], ['PASSED', 'a cause'])
+  match(JSON.stringify(report.checks), /"Log start offsets, groups, ACLs and users"/)
 })
 
 test('each fault and each unknown value is the result of its check', async () => {
