@@ -32,7 +32,7 @@ const remedies: Readonly<Record<TransientTopicError['kind'], string>> = {
   'topic-missing': `If the topic was deleted, ${KEEP_DATA}`,
   'partition-missing': `If the topic was recreated, ${KEEP_DATA} and create it again`,
   'topic-id-changed': `If this persists, ${KEEP_DATA} and create it again`,
-  authorization: "Grant the link's principal READ on the source topic",
+  authorization: "Grant the link's principal READ on the source topic, or remove a DENY ACL that overrides the grant",
 }
 
 const causeOf = (error: TransientTopicError): string =>
