@@ -76,7 +76,7 @@ test('the summary has totals, names each cause once, and needs at most 25 lines'
       match(text, /Lost 100 records of .* and 18 more\. An unknown number in 20 partitions\. 20 open transactions\./)
       match(
         text,
-        /Repeated 200 records that .* had committed\. About 600 records .* at 5 s instead of 30 s, expect about 100\./,
+        /Repeated 200 records that .* had committed\. About 600 records, if .* at 5 s instead of 30 s, expect about 100\./,
       )
       match(text, /Next .*Stop the clients/)
       strictEqual(text.split(LOST).length <= 2, true)

@@ -100,7 +100,7 @@ export function estimateText(rows: readonly AlterRow[]): string | undefined {
   if (estimate === 0) return undefined
   const syncMs = rows.find(row => row.offset_sync_ms)?.offset_sync_ms ?? 0
   return sentences(
-    `About ${counted(estimate, 'record')} that groups processed after the last offset sync.`,
+    `About ${counted(estimate, 'record')}, if the groups kept running after the last offset sync.`,
     syncMs > SHORT_SYNC_MS &&
       `With consumer.offset.sync.ms at ${durationText(SHORT_SYNC_MS)} instead of ${durationText(syncMs)}, expect about ` +
         `${Math.ceil((estimate * SHORT_SYNC_MS) / syncMs).toLocaleString('en-US')}.`,

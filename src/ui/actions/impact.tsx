@@ -113,7 +113,7 @@ function metricsOf(action: string, impact: Impact): Metric[] {
   })
   add(impact.repeated, { text: 'records that groups will repeat', value: numberText(impact.repeated), tone: 'warn' })
   add(impact.estimated, {
-    text: 'records processed after the last offset sync, and repeated',
+    text: 'records repeated if the groups kept running after the last offset sync',
     value: `~${numberText(impact.estimated)}`,
     tone: 'warn',
   })

@@ -32,7 +32,7 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
     others > 0 && `${counted(others, 'pending mirror')} of link "${link}" will be cancelled.`,
     ageMs > 0 && `Group offsets are up to ${durationText(ageMs)} old.`,
     repeats > 0 && `Groups will repeat ${counted(repeats, 'record')} that they had committed.`,
-    estimate > 0 && `Groups will repeat about ${counted(estimate, 'record')} that they processed after the last sync.`,
+    estimate > 0 && `If the groups kept running after the last sync, they repeat about ${counted(estimate, 'record')}.`,
     transactions > 0 && `${counted(transactions, 'open transaction')} will be aborted.`,
     !keepRetention && retentionText(mirrors),
   ]
