@@ -208,9 +208,11 @@ async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
 /** Recorded when the block is set too, because the next coordinator could not know of such a request. */
 function lateAcls({ creations, clock }: DrivenLink, { topics, lateTopics }: CutoverRecord): Partial<CutoverRecord> {
   if (!creations.isInDoubt) return {}
+  const allowed = new Set(lateTopics.flatMap(({ mirrorTopic, createsAllow }) => (createsAllow ? mirrorTopic : [])))
+  const own = topics.map(topic => ({ ...topic, createsAllow: topic.createsAllow || allowed.has(topic.mirrorTopic) }))
   return {
     lateAclsUntilMs: clock.nowMs() + LATE_ACLS_MS,
-    lateTopics: [...withoutBlocks(lateTopics, topics), ...topics],
+    lateTopics: [...withoutBlocks(lateTopics, topics), ...own],
   }
 }
 

@@ -266,6 +266,28 @@ test("a late DENY is lifted although the next cutover's marker is late too", asy
   deepEqual(fixture.source.admin.acls, [])
 })
 
+for (const isNextInDoubt of [false, true])
+  test(`a late ALLOW is lifted and never synced, if the next block has none (in doubt too: ${isNextInDoubt})`, async () => {
+    const fixture = await mirroring({
+      'acl.sync.enable': 'true',
+      'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] }),
+    })
+    const land = delayFirstRequests(fixture, [allowEveryone('orders')])
+    await rollBackOnce(fixture, 3000)
+    const alice = { ...allowEveryone('orders'), principal: 'User:alice' }
+    await fixture.source.admin.createAcls([alice])
+    if (isNextInDoubt) delayFirstRequests(fixture, [deny])
+    await begin(fixture, { ...quick, timeoutMs: 60_000 })
+    await run(fixture, 3)
+    await land()
+    await run(fixture, 6)
+    fixture.source.admin.unreplicated = 0
+    await run(fixture, 11)
+    equal(view(fixture).state, 'COMPLETED')
+    deepEqual(fixture.cluster.acls, { kind: 'acls', acls: [alice] })
+    deepEqual(new Set(fixture.source.admin.acls), new Set([alice, markerOf(deny), deny]))
+  })
+
 test("another link's block stays, although this link's requests may still arrive", async () => {
   const fixture = await mirroring()
   delayFirstRequests(fixture, [markerOf(deny), deny])
