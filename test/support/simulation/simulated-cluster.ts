@@ -54,6 +54,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly #operatorAcls = new Set<string>()
   /** The missing ACLs that an operator of this cluster has deleted. */
   readonly revokedAcls = new Set<string>()
+  /** The missing ACLs whose ownership a link has recorded, but whose creation has not followed. */
+  readonly uncreatedAcls = new Set<string>()
   #isOperator = false
 
   constructor(witness: Witness) {
@@ -62,6 +64,7 @@ export class SimulatedCluster extends FakeCluster {
     this.defaultConfigs.set('delete.retention.ms', '86400000')
     // A link that looked before it was there, and says only now that it creates it, cannot know whose it is.
     witness.onOwned = acl => {
+      if (!this.hasAcl(acl)) this.uncreatedAcls.add(aclText(acl))
       const sinceMs = this.#foreignAcls.get(aclText(acl)) ?? Number.NEGATIVE_INFINITY
       if (witness.nowMs - sinceMs < raceMs) this.#foreignAcls.delete(aclText(acl))
     }
@@ -169,6 +172,7 @@ export class SimulatedCluster extends FakeCluster {
     for (const [text, acl] of after) {
       if (before.has(text)) continue
       this.revokedAcls.delete(text)
+      this.uncreatedAcls.delete(text)
       this.#witness.leftAcls.delete(text)
       if (this.#isOperator) this.#operatorAcls.add(text)
       else this.#operatorAcls.delete(text)
@@ -237,6 +241,13 @@ export class SimulatedCluster extends FakeCluster {
     }
     demand(groupId !== excludedGroup, () => `${what()} is written, which no filter includes`)
     demand(!this.#witness.isStopped(topic.topicId), () => `${what()} is written after the stop of the topic`)
+    const records = [...durable.links()].flatMap(({ linkId }) => durable.groupOffsets(linkId, groupId))
+    const own = records.filter(record => placeText(record) === place)
+    if (written.offset < 0) {
+      const isCopy = own.some(({ offset, wasAtSource, source }) => offset === before && wasAtSource && !source)
+      demand(isCopy, () => `${what()} clears ${before}, which is no copy of an offset that the source has deleted`)
+      return
+    }
     // The log may move between the look at it and the write; the next round follows.
     const seen = (this.#seen.get(groupId) ?? []).map(read => read.bounds)
     const bounds = [...[this.#bounds(), ...seen].map(all => all?.get(place)), ...(this.#opened.get(place) ?? [])]
@@ -244,8 +255,6 @@ export class SimulatedCluster extends FakeCluster {
       bounds.some(log => log && written.offset >= log.from && written.offset <= log.to),
       () => `${what()} is written, the mirror has ${bounds[0]?.from} to ${bounds[0]?.to}`,
     )
-    const records = [...durable.links()].flatMap(({ linkId }) => durable.groupOffsets(linkId, groupId))
-    const own = records.filter(record => placeText(record) === place)
     const isRecorded = own.some(({ offset }) => offset === written.offset)
     const isLate =
       this.#witness.nowMs - this.#witness.newTermMs < raceMs &&

@@ -2,7 +2,8 @@
 
 import { LinkConfigs } from '../../../src/link/config/link-configs.ts'
 import { copiedTopicConfigs } from '../../../src/link/config/topic-rules.ts'
-import { aclText } from '../../../src/link/ports/acl-names.ts'
+import { aclText, aclWords } from '../../../src/link/ports/acl-names.ts'
+import type { AclBinding } from '../../../src/link/ports/index.ts'
 import type { DesiredState } from '../../../src/link/state/desired-state.ts'
 import type { LinkRecord } from '../../../src/link/state/records/link-record.ts'
 import type { MirrorRecord } from '../../../src/link/state/records/mirror-record.ts'
@@ -42,10 +43,13 @@ function* aclProblems(
     state.mirror(linkId, topic) && fixture.cluster.topicNamed(topic)
       ? [topic]
       : state.mirrorsOf(linkId).map(({ mirrorTopic }) => mirrorTopic)
+  // A link cannot tell an interrupted creation from a revocation, so it must list the entry for the operator.
+  const withheld = new Set(fixture.engine.listWithheldAclChanges(name)?.map(({ acl }) => JSON.stringify(acl)))
+  const mayBeRevoked = (acl: AclBinding): boolean =>
+    fixture.cluster.revokedAcls.has(aclText(acl)) ||
+    (fixture.cluster.uncreatedAcls.has(aclText(acl)) && withheld.has(JSON.stringify(aclWords(acl))))
   const expected = selected.filter(
-    acl =>
-      !fixture.cluster.revokedAcls.has(aclText(acl)) ||
-      !topicsOf(acl.resourceName).some(topic => hasStopped(fixture, state, topic, name)),
+    acl => !mayBeRevoked(acl) || !topicsOf(acl.resourceName).some(topic => hasStopped(fixture, state, topic, name)),
   )
   for (const acl of expected)
     if (!fixture.cluster.hasAcl(acl))

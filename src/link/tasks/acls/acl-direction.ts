@@ -52,7 +52,10 @@ export function aclDirection(
       return { change, acl, topic: '', reason: 'This cluster is its primary.', isUnlisted: true }
     const isRemote = side === 'remote' && sideOfAcl(before, acl) !== 'both'
     if (change === 'DELETE' || isRemote || (side === 'none' && !sides.peer)) return undefined
-    if (wasCommon(acl)) return withheld('It was deleted on this cluster, and the source is not its only primary.')
+    if (wasCommon(acl))
+      return withheld(
+        'It was deleted on this cluster or its creation has failed, and the source is not its only primary.',
+      )
     if (sides.peer && !isDeny(acl) && topicsOf(sides, acl).length > 0)
       return withheld('Each cluster is the primary of some of its topics. Create or delete it on both clusters.')
     // The peer must see its own entry before the copy exists. After a revocation, it would take the copy for a new grant.
