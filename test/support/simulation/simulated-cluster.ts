@@ -54,6 +54,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly #operatorAcls = new Set<string>()
   /** The missing ACLs that an operator of this cluster has deleted. */
   readonly revokedAcls = new Set<string>()
+  /** The same, also if another link has created them again since. */
+  readonly everRevokedAcls = new Set<string>()
   /** The missing ACLs whose ownership a link has recorded, but whose creation has not followed. */
   readonly uncreatedAcls = new Set<string>()
   #isOperator = false
@@ -158,7 +160,7 @@ export class SimulatedCluster extends FakeCluster {
     const after = this.#aclsByText()
     for (const [text, acl] of before) {
       if (after.has(text)) continue
-      if (this.#isOperator) this.revokedAcls.add(text)
+      if (this.#isOperator) for (const set of [this.revokedAcls, this.everRevokedAcls]) set.add(text)
       this.#witness.demand(
         this.#isOperator || !this.#foreignAcls.has(text),
         () => `an ACL of ${acl.principal} that others created is deleted by a link`,

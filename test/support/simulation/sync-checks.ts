@@ -45,9 +45,10 @@ function* aclProblems(
       : state.mirrorsOf(linkId).map(({ mirrorTopic }) => mirrorTopic)
   // A link cannot tell an interrupted creation from a revocation, so it must list the entry for the operator.
   const withheld = new Set(fixture.engine.listWithheldAclChanges(name)?.map(({ acl }) => JSON.stringify(acl)))
+  const { revokedAcls, everRevokedAcls, uncreatedAcls } = fixture.cluster
   const mayBeRevoked = (acl: AclBinding): boolean =>
-    fixture.cluster.revokedAcls.has(aclText(acl)) ||
-    (fixture.cluster.uncreatedAcls.has(aclText(acl)) && withheld.has(JSON.stringify(aclWords(acl))))
+    revokedAcls.has(aclText(acl)) ||
+    ([everRevokedAcls, uncreatedAcls].some(set => set.has(aclText(acl))) && withheld.has(JSON.stringify(aclWords(acl))))
   const expected = selected.filter(
     acl => !mayBeRevoked(acl) || !topicsOf(acl.resourceName).some(topic => hasStopped(fixture, state, topic, name)),
   )
