@@ -95,6 +95,6 @@ test('a set falls back only with its own consent, even if it loses its cut after
     }
     deepEqual(await seriousFindings(page), [])
     const [request] = await Promise.all([page.waitForRequest(/:failover$/), act.click()])
-    deepEqual(request.postDataJSON(), { mirror_topic_names: ['orders'], ...(isConsistent && { require_cut: true }) })
+    deepEqual(request.postDataJSON(), { mirror_topic_name_pattern: '.*', ...(isConsistent && { require_cut: true }) })
   }
 })
