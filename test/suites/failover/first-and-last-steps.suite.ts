@@ -297,7 +297,7 @@ function migrationTest(name: string, sourceTopic: string, prefix: string, body: 
 async function forwardWithStandby(migration: Migration, first: LockstepNode): Promise<LockstepNode> {
   const link = async () => JSON.stringify(await first.rest.call('GET', `/links/${LINK}`))
   doesNotMatch(await link(), /FORWARDING_AT_RISK/)
-  match(await migration.run(steps.forward), /has\s+no\s+standby\s+node/)
+  match(await migration.run(steps.forward), /has\s+no\s+follower\s+node/)
   await eventually(async () => match(await link(), /FORWARDING_AT_RISK.*no follower node/), WAIT)
   await eventually(async () => deepEqual(await aclsOf(site.here), []), WAIT)
   const standby = await migration.startJoinedNode(1002)
