@@ -8,7 +8,8 @@ export interface Block {
   readonly language: string
   /**
    * Behind the language: `not-run`, `runbook` and `package` (the suites of runbooks and of the package run it),
-   * `background` (a node that keeps running), `fails` (its last command is refused).
+   * `background` (a node that keeps running), `after-ctrl-c` (those nodes are stopped first), `fails` (its last
+   * command is refused).
    */
   readonly flags: readonly string[]
   readonly text: string

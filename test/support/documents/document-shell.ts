@@ -17,6 +17,8 @@ export interface BlockResult {
 }
 
 const mark = '@@ended@@'
+/** Interrupts the shell's process group as a terminal does, and waits until the background jobs have ended. */
+const CTRL_C = "trap '' INT; kill -INT 0; wait; trap - INT"
 
 /** Makes `lockstep` the command line of the source tree in `root`, for the shell of this folder. */
 export async function installLauncher(folder: string, root: string): Promise<void> {
@@ -49,6 +51,7 @@ export class DocumentShell {
   async run(block: Block): Promise<BlockResult> {
     this.#output = ''
     const text = block.flags.includes('background') ? `{ ${block.text}\n} > /dev/null &` : block.text
+    if (block.flags.includes('after-ctrl-c')) this.#child.stdin.write(`${CTRL_C}\n`)
     this.#child.stdin.write(`__failed=\n${text}\nprintf '\\n${mark}%s\\n' "$__failed"\n`)
     for (;;) {
       const [, output, failed] = new RegExp(`^([^]*)\n${mark}(.*)\n`).exec(this.#output) ?? []
