@@ -1,7 +1,7 @@
 /** Decides the health of a mirror for REST, the CLI, the web UI, events, metrics and dry runs. Pure. */
 
 import { durationText } from '../../core/duration-text.ts'
-import { listed } from '../../core/listed.ts'
+import { enumerated, listed } from '../../core/listed.ts'
 import { type Condition, type HealthCode, healthReasons } from '../../core/vocabulary/health-reasons.ts'
 import type { HealthReason, MirrorHealth } from '../api/health-api.ts'
 import type { PartitionProgress } from '../mirror/partition/partition-metrics.ts'
@@ -205,7 +205,7 @@ const leaderName = (leader: PartitionReplicas['leader']): string =>
 
 function named(kind: string, ids: readonly number[], conjunction: 'and' | 'or' = 'and'): string {
   if (ids.length === 1) return `${kind} ${ids[0]}`
-  return `${kind}${conjunction === 'and' ? 's' : ''} ${ids.slice(0, -1).join(', ')} ${conjunction} ${ids.at(-1)}`
+  return `${kind}${conjunction === 'and' ? 's' : ''} ${enumerated(ids, conjunction)}`
 }
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`

@@ -1,7 +1,7 @@
 /** Judges the node's responses for a drill: which of them mean that a failover would not work. Pure. */
 
 import { durationText } from '../../../core/duration-text.ts'
-import { listed } from '../../../core/listed.ts'
+import { enumerated, listed } from '../../../core/listed.ts'
 import { CREATE_STATUS_TOPIC, isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
 import { type OptionalSubject, optionalSubjects } from '../../../core/vocabulary/findings.ts'
 import type { HealthCode } from '../../../core/vocabulary/health-reasons.ts'
@@ -270,13 +270,14 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
   const isRead = (what: OptionalSubject): boolean =>
     !findings?.some(({ code, subject }) => code === 'ACCESS_UNKNOWN' && subject === what)
   const compared = [
+    'Log start offsets',
     syncsGroups && 'groups',
     'ACLs',
     isRead('SCRAM users') && 'users',
     isRead('client quotas') && 'quotas',
-  ].filter(Boolean)
+  ].filter(name => typeof name === 'string')
   return {
-    summary: `${['Log start offsets', ...compared.slice(0, -1)].join(', ')} and ${compared.at(-1)}`,
+    summary: enumerated(compared),
     findings: [
       ...(findings?.map(each => ({
         ...found(statusOf(each), `${each.subject}: ${each.message}`, { code: each.code ?? 'CLUSTERS_DIFFER' }),
