@@ -18,7 +18,7 @@ import { type AccessFacts, type AccessRules, type AclBinding, type SourceCluster
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import { fencedWritersOf } from '../../remote/status/source-chain.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
-import { lateBlocksOf } from '../../state/records/cutover-record.ts'
+import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
 import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'

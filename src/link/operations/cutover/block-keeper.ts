@@ -18,7 +18,8 @@ import {
   requireLink,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import { blockedTopicsOf, isInProgress, lateBlocksOf, withoutBlocks } from '../../state/records/cutover-record.ts'
+import { blockedTopicsOf, isInProgress, withoutBlocks } from '../../state/records/cutover-record.ts'
+import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { cutoverQueue } from './cutover-link.ts'
 import { checkedBlocks, findBlocks, liftBlock, liftLateEntries } from './write-block.ts'

@@ -7,6 +7,7 @@ import { listed } from '../../../core/listed.ts'
 import type { WarningCode } from '../../../core/vocabulary/warning-codes.ts'
 import type { CutoverRecord, SourceBlock } from '../../api/cutover-api.ts'
 import { isBeforePromote, ownBlocksOf, withBlocks, withoutBlocks } from '../../state/records/cutover-record.ts'
+import { lateRequest } from '../../state/records/late-blocks.ts'
 import { hasStopped } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { readingGroups } from '../../tasks/groups/source-groups.ts'
@@ -35,8 +36,6 @@ const FINAL_CHECK_MS = 3000
 const FINAL_CHECK_TIMEOUT_MS = 15_000
 /** How long the completion waits for the destination's schema registry to accept the applications' schemas. */
 const RELEASE_MS = 5000
-/** Longer than a broker keeps a request that it forwards to the controller, and than TCP usually retransmits one. */
-const LATE_ACLS_MS = 300_000
 
 export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Observations): Promise<StepResult> {
   if (mayRollBack(link, cutover)) assertMirroring(link, cutover)
@@ -206,15 +205,8 @@ async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
 }
 
 /** Recorded when the block is set too, because the next coordinator could not know of such a request. */
-function lateAcls({ creations, clock }: DrivenLink, { topics, lateTopics }: CutoverRecord): Partial<CutoverRecord> {
-  if (!creations.isInDoubt) return {}
-  const allowed = new Set(lateTopics.flatMap(({ mirrorTopic, createsAllow }) => (createsAllow ? mirrorTopic : [])))
-  const own = topics.map(topic => ({ ...topic, createsAllow: topic.createsAllow || allowed.has(topic.mirrorTopic) }))
-  return {
-    lateAclsUntilMs: clock.nowMs() + LATE_ACLS_MS,
-    lateTopics: [...withoutBlocks(lateTopics, topics), ...own],
-  }
-}
+const lateAcls = ({ creations, clock }: DrivenLink, cutover: CutoverRecord): Partial<CutoverRecord> =>
+  creations.isInDoubt ? lateRequest(cutover, clock.nowMs()) : {}
 
 /** These follow from the blocks, so that they end when a block is lifted. */
 export function blockWarnings(cutover: CutoverRecord, leftover: readonly MirrorRecord[]): string[] {

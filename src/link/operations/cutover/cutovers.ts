@@ -32,13 +32,8 @@ import {
   requireLink,
   requireRunning,
 } from '../../runtime/operation-context.ts'
-import {
-  blockedTopicsOf,
-  isBeforePromote,
-  isInProgress,
-  lateBlocksOf,
-  writeBlockOf,
-} from '../../state/records/cutover-record.ts'
+import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
+import { lateBlocksOf, withTimeToSweep } from '../../state/records/late-blocks.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
@@ -445,7 +440,7 @@ export class Cutovers implements CutoversApi {
       if (!link.cutover || !applies(link.cutover)) return link
       this.#waitingFor.delete(linkId)
       this.#context.logger.info('cutover state changed', { link: link.name, ...change })
-      return { ...link, cutover: { ...link.cutover, ...change } }
+      return { ...link, cutover: withTimeToSweep({ ...link.cutover, ...change }, this.#context.clock.nowMs()) }
     })
   }
 

@@ -266,8 +266,12 @@ test("a late DENY is lifted although the next cutover's marker is late too", asy
   deepEqual(fixture.source.admin.acls, [])
 })
 
-for (const isNextInDoubt of [false, true])
-  test(`a late ALLOW is lifted and never synced, if the next block has none (in doubt too: ${isNextInDoubt})`, async () => {
+for (const [next, isNextInDoubt, drainMs] of [
+  ['is short', false, 0],
+  ['is in doubt too', true, 0],
+  ['outlasts the time in which the ALLOW can arrive', false, 400_000],
+] as const)
+  test(`a late ALLOW is lifted and never synced, if the next cutover needs none and ${next}`, async () => {
     const fixture = await mirroring({
       'acl.sync.enable': 'true',
       'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] }),
@@ -277,10 +281,11 @@ for (const isNextInDoubt of [false, true])
     const alice = { ...allowEveryone('orders'), principal: 'User:alice' }
     await fixture.source.admin.createAcls([alice])
     if (isNextInDoubt) delayFirstRequests(fixture, [deny])
-    await begin(fixture, { ...quick, timeoutMs: 60_000 })
+    await begin(fixture, { ...quick, timeoutMs: 600_000 })
     await run(fixture, 3)
     await land()
     await run(fixture, 6)
+    await fixture.clock.advance(drainMs)
     fixture.source.admin.unreplicated = 0
     await run(fixture, 11)
     equal(view(fixture).state, 'COMPLETED')

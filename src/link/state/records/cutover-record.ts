@@ -65,17 +65,6 @@ export function withBlocks(blocks: readonly SourceBlock[], added: readonly Cutov
 export const ownBlocksOf = ({ blocks, topics }: CutoverRecord): SourceBlock[] =>
   withoutBlocks(blocks, withoutBlocks(blocks, topics))
 
-/** The entries of lifted blocks that may still reach the source. A newer block of the topic may lack the ALLOW. */
-export function lateBlocksOf(cutover: CutoverRecord | undefined, nowMs: number): CutoverTopic[] {
-  if (!cutover || nowMs >= cutover.lateAclsUntilMs) return []
-  const blocks = new Map(cutover.blocks.map(block => [block.mirrorTopic, block]))
-  return cutover.lateTopics.flatMap(late => {
-    const block = blocks.get(late.mirrorTopic)
-    if (!block) return late
-    return late.createsAllow && !block.createsAllow ? { ...late, createsDeny: false } : []
-  })
-}
-
 export const blockedTopicsOf = ({ blocks }: CutoverRecord): string[] =>
   blocks.filter(({ isMissing }) => !isMissing).map(({ mirrorTopic }) => mirrorTopic)
 

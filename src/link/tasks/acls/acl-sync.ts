@@ -10,7 +10,7 @@ import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.t
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { sharedSelection } from '../../remote/topics/shared-selection.ts'
-import { lateBlocksOf } from '../../state/records/cutover-record.ts'
+import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
