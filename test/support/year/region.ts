@@ -145,7 +145,8 @@ export class Region {
     return runTool('sh', ['-c', `exec lockstep ${line} --context ${this.directory}/context.json`], {
       cwd,
       env,
-      timeoutMs: 300_000,
+      // A failback waits as long as its copies make progress, and for five minutes without any.
+      timeoutMs: 900_000,
     })
   }
 
