@@ -8,6 +8,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
@@ -30,11 +31,15 @@ export interface RecopySubject {
   readonly retention: RetentionLimits
   /** The link's rate limit, if it has one. */
   readonly bytesPerSecondMax: number | undefined
+  /** The new mirror has an offset gap for each transaction marker, as in client mode. */
+  readonly writesGaps: boolean
   readonly clock: Clock
 }
 
 const SAMPLED_PARTITIONS = 4
 const SAMPLE_BYTES = 4 * 1024 * 1024
+/** A gap takes two writes that wait for replication, and a partition writes one gap at a time. */
+const GAP_SECONDS = 0.01
 
 export async function planRecopy(
   subject: RecopySubject,
@@ -88,7 +93,7 @@ async function rangesOf(
 
 /** Reads from the middle of the largest partitions, and extrapolates from the size and the duration of these reads. */
 async function estimate(
-  { topic, source, bytesPerSecondMax = Number.POSITIVE_INFINITY, clock }: RecopySubject,
+  { topic, source, bytesPerSecondMax = Number.POSITIVE_INFINITY, writesGaps, clock }: RecopySubject,
   partitions: readonly ComparedPartition[],
 ): Promise<Pick<RecopyView, 'bytes' | 'seconds'>> {
   const lengthOf = ({ remote }: ComparedPartition): number => remote.latest - remote.earliest
@@ -99,16 +104,16 @@ async function estimate(
     const offset = one.remote.earliest + Math.floor(lengthOf(one) / 2)
     const batches = [...batchesIn(await source.readBatches(topic, one.partition, { offset, maxBytes: SAMPLE_BYTES }))]
     const from = Math.min(offset, batches[0]?.baseOffset ?? offset)
-    return {
-      bytes: total(batches.map(batch => batch.sizeBytes)),
-      offsets: (batches.at(-1)?.lastOffset ?? from) + 1 - from,
-    }
+    const offsets = (batches.at(-1)?.lastOffset ?? from) + 1 - from
+    const gaps = writesGaps ? (batches.filter(isControl).length / offsets) * lengthOf(one) : 0
+    return { bytes: total(batches.map(batch => batch.sizeBytes)), offsets, gaps }
   })
   const read = total(samples.map(sample => sample.bytes))
   if (read === 0) return { bytes: null, seconds: null }
   const bytes = Math.round((read / total(samples.map(sample => sample.offsets))) * total(filled.map(lengthOf)))
   const bytesPerSecond = Math.min(bytesPerSecondMax, (1000 * read) / Math.max(1, clock.monotonicMs() - startMs))
-  return { bytes, seconds: Math.ceil(bytes / bytesPerSecond) }
+  const gapSeconds = GAP_SECONDS * Math.max(...samples.map(sample => sample.gaps))
+  return { bytes, seconds: Math.ceil(Math.max(bytes / bytesPerSecond, gapSeconds)) }
 }
 
 const total = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)

@@ -190,6 +190,7 @@ export async function planRestore(
       topicId: topic.topicId,
       source,
       bytesPerSecondMax,
+      writesGaps: comparison === 'record',
       clock: context.clock,
     }
     const reason = first
