@@ -86,6 +86,7 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
       lastSourceFetchOffset: 9,
       lag: 8,
       openTransactions: 2,
+      abortedFrom: 4,
       overlappingProducerIds: [3n, 2n ** 60n],
       ofSource: false,
       splitWriters: [

@@ -9,6 +9,7 @@ import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here } from '../fakes/groups-fixture.ts'
+import { published } from '../fakes/published-status.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
 import { INVOICES, ORDERS, QUIET_INVOICES, QUIET_ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { offsetsPlace } from '../fakes/source-writer.ts'
@@ -75,6 +76,21 @@ test('a failover exports and drops the hidden records, ends the transactions, an
   deepEqual(rowOf(stored, 'orders')?.consistency, consistency)
   deepEqual([rowOf(stored, 'invoices')?.openTransactions, rowOf(stored, 'invoices')?.splitTransactions], [1, undefined])
   deepEqual([fixture.set.state, storedCut(fixture.cluster)], ['INACTIVE', undefined])
+  await fixture.engine.stop()
+})
+
+test('a failover at the cut publishes where its aborted transaction begins, so that a recopy exports no more', async () => {
+  const fixture = await interrupted()
+  await fixture.failOver()
+  await fixture.start()
+  await fixture.pass(2)
+  const invoices = fixture.cluster.topicNamed('invoices')
+  ok(invoices)
+  const points = published(fixture).stopPoints(invoices.topicId)
+  deepEqual(
+    points.map(({ abortedFrom }) => abortedFrom),
+    [undefined, 16],
+  )
   await fixture.engine.stop()
 })
 

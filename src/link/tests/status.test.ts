@@ -6,20 +6,12 @@ import { ZERO_UUID } from '../../core/uuid.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { published } from '../fakes/published-status.ts'
 import type { StateRecord } from '../ports/index.ts'
-import { decodeStatusRecord } from '../remote/status/status-codec.ts'
-import { StatusContents } from '../remote/status/status-contents.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'
 import { encodeStateKey, type StateKey } from '../state/records/state-key.ts'
 
 const all = { validateOnly: false, validateLink: true }
-
-/** What a reader of everything published would know. */
-function published(fixture: EngineFixture): StatusContents {
-  const contents = new StatusContents()
-  for (const record of fixture.cluster.statusRecords) contents.apply(decodeStatusRecord(record))
-  return contents
-}
 
 async function mirroring(): Promise<EngineFixture> {
   const fixture = new EngineFixture()

@@ -2,13 +2,22 @@
 
 import type { Clock } from '../../../core/async/clock.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
-import { type FinalLog, resumeOffset } from '../../ports/index.ts'
+import { type FinalLog, type OpenTransaction, resumeOffset } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorRecord, StopPointRecord } from '../../state/records/mirror-record.ts'
 import { rangesBelow } from './epoch-ledger.ts'
 
 /** Producer ids that are listed per partition. */
 export const overlapsMax = 20
+
+/** The fields of a stop point whose handover aborts these transactions. */
+export function abortsOf(
+  aborted: readonly OpenTransaction[],
+): Pick<StopPointRecord, 'openTransactions' | 'abortedFrom'> {
+  if (aborted.length === 0) return { openTransactions: 0 }
+  const abortedFrom = aborted.reduce((first, { firstOffset }) => Math.min(first, firstOffset), Number.POSITIVE_INFINITY)
+  return { openTransactions: aborted.length, abortedFrom }
+}
 
 /** What a stop at this moment would record for one partition. */
 export function stopPointOf(
@@ -35,7 +44,7 @@ export function stopPointOf(
     timeMs: clock.nowMs(),
     lastSourceFetchOffset: report?.lastSourceFetchOffset ?? -1,
     lag: sourceEnd === undefined ? undefined : Math.max(0, sourceEnd - stopOffset),
-    openTransactions: log.openTransactions().length,
+    ...abortsOf(log.openTransactions()),
     overlappingProducerIds: of.overlappingProducerIds.slice(0, overlapsMax),
     ofSource: false,
   }

@@ -3,7 +3,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { isAmong } from '../../../core/vocabulary/transaction-id.ts'
 import { commitsOfStop, type EndingParts } from '../../consistency/end-at-cut.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
-import { stopPointOf } from '../../mirror/partition/stop-point.ts'
+import { abortsOf, stopPointOf } from '../../mirror/partition/stop-point.ts'
 import type { FinalLog } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -30,7 +30,9 @@ export async function recordStopPoints(context: Context, id: MirrorId, logs: rea
   )
   const stopPoints = points.map((point, index) => {
     const aborted = committed && logs[index]?.log.openTransactions().filter(open => !isAmong(committed, open))
-    return aborted ? { ...point, openTransactions: aborted.length } : point
+    if (!aborted) return point
+    const { abortedFrom: _, ...rest } = point
+    return { ...rest, ...abortsOf(aborted) }
   })
   await context.changes.update(id, record => {
     if (record.stopPoints.length === 0) return { ...record, stopPoints }

@@ -179,8 +179,9 @@ export class WantedStatus {
       const { partition, stopOffset, lastSourceEpoch, timeMs, ofSource } = stop
       const sourceEpochs = this.#parts.desired.epochRanges(topicId, partition, sourceClusterId)
       const point = { ...of, partition, sourceClusterId, sourceTopicId, stopOffset, lastSourceEpoch, timeMs, ofSource }
+      const abortedFrom = stop.abortedFrom ?? abortedFromWriters(stop)
       const key = stateKeyText(stopPointStatusKey(linkId, mirrorTopic, partition))
-      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs, abortedFrom: abortedFrom(stop) }))
+      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs, abortedFrom }))
     }
     return records
   }
@@ -195,8 +196,8 @@ export class WantedStatus {
   }
 }
 
-/** 0 if the stop point does not list all of them. */
-function abortedFrom({ openTransactions, splitWriters = [] }: StopPointRecord): number | undefined {
+/** For a stop point of an older version. 0 if it does not list all aborted transactions. */
+function abortedFromWriters({ openTransactions, splitWriters = [] }: StopPointRecord): number | undefined {
   if (openTransactions === 0) return undefined
   const offsets = splitWriters.map(({ abortedOffset }) => abortedOffset).filter(offset => offset >= 0)
   return offsets.length < openTransactions ? 0 : Math.min(...offsets)

@@ -59,6 +59,7 @@ const table = message({
         ofSource: bool({ tag: 0 }),
         splitWriters: array(splitWriterFields, { tag: 1 }),
         hasUnknownWriters: bool({ tag: 2 }),
+        abortedFrom: optionalLong({ tag: 3 }),
       }),
     ),
     history: array(struct({ state: string(), event: string(), reason: string(), timeMs: long() })),
@@ -187,8 +188,9 @@ export function decodeMirrorRecord(
       ...reversal,
       writers: known('state of writers', ['admitted', 'leaving', 'refused'], reversal.writers),
     },
-    stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, ...point }) => ({
+    stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, abortedFrom, ...point }) => ({
       ...point,
+      ...(abortedFrom !== undefined && { abortedFrom }),
       ...(splitWriters.length > 0 && { splitWriters }),
       ...(hasUnknownWriters && { hasUnknownWriters }),
     })),

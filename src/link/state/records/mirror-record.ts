@@ -31,6 +31,8 @@ export interface StopPointRecord {
   readonly lag: number | undefined
   /** The number of transactions that were open in the mirror's log, and that the handover aborts. */
   readonly openTransactions: number
+  /** The first offset of those transactions. Absent if there are none, and in the records of older versions. */
+  readonly abortedFrom?: number | undefined
   /** The source's producer ids in the log that this cluster may have issued too. The list is limited in length. */
   readonly overlappingProducerIds: readonly bigint[]
   /**
