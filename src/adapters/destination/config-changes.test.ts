@@ -43,3 +43,40 @@ test('a known cap needs no search', async () => {
   await change()
   deepEqual(topic, { limit: '8388608', requests: 6 })
 })
+
+/** Releases a mirror with these configs, and returns the requests. */
+async function requestsFor(wanted: Record<string, string | null>, defaultPolicy = 'delete') {
+  const requests: object[] = []
+  const defaults = new Map(Object.entries({ 'cleanup.policy': defaultPolicy, 'retention.ms': '604800000' }))
+  const target: ConfigTarget = {
+    overrides: new Map(Object.entries({ 'cleanup.policy': 'compact,delete', 'retention.ms': '-1' })),
+    defaultOf: key => defaults.get(key),
+    validate: async () => accepted,
+    async alter(changes) {
+      requests.push(Object.fromEntries(changes))
+      return accepted
+    },
+  }
+  deepEqual(await changeConfigs(target, new Map(Object.entries(wanted))), [])
+  return requests
+}
+
+test('a compacted topic loses the policy delete one request before its retention is limited', async () => {
+  for (const [policy, defaultPolicy] of [
+    ['compact', 'delete'],
+    [null, 'compact'],
+  ] as const)
+    for (const retention of ['1000', null]) {
+      const wanted = { 'cleanup.policy': policy, 'retention.ms': retention }
+      deepEqual(await requestsFor(wanted, defaultPolicy), [{ 'cleanup.policy': policy }, wanted])
+    }
+})
+
+test('one request suffices if the policy keeps delete, or the retention stays unlimited', async () => {
+  for (const wanted of [
+    { 'cleanup.policy': 'compact,delete', 'retention.ms': '1000' },
+    { 'cleanup.policy': null, 'retention.ms': null },
+    { 'cleanup.policy': 'compact', 'retention.ms': '-1' },
+  ])
+    deepEqual(await requestsFor(wanted), [wanted])
+})
