@@ -1,12 +1,14 @@
 /** `lockstep server`: reads the configuration, starts a node and runs it until a signal; called by bin/lockstep. */
 
 import { statSync } from 'node:fs'
+import { systemClock } from '../core/async/clock.ts'
 import { messageOf, OperationalError } from '../core/errors.ts'
 import { LoggerLevels } from '../core/logger-levels.ts'
 import { printableLine, printableText } from '../core/printable.ts'
 import { type PropertyOrigins, withOrigins } from '../core/property-origins.ts'
 import { StopSignals } from '../core/stop-signals.ts'
 import { CONFIGURATION, type Finding, messagesOf } from '../core/vocabulary/findings.ts'
+import { awaitReady } from './await-ready.ts'
 import { checkDestination } from './client/check/check-destination.ts'
 import { endOnFatalErrors } from './fatal-errors.ts'
 import { checkCluster } from './joined/check-cluster.ts'
@@ -90,13 +92,16 @@ async function serve(options: ServerOptions): Promise<number> {
       logger.info('stopped before the node was ready', { signal: node })
       return 0
     }
-    logger.info('the node is ready', {
-      version,
-      ...(commit === undefined ? {} : { commit: commit.slice(0, 12) }),
-      ...(settings.client ? { mode: 'client' } : { kafka: node.kafkaAddresses.join(',') }),
-      rest: node.restUrl,
-      clusterId: node.clusterId,
-    })
+    const stopping = new AbortController()
+    void stopped.then(() => stopping.abort())
+    if (await awaitReady(node, { clock: systemClock, logger, signal: stopping.signal }))
+      logger.info('the node is ready', {
+        version,
+        ...(commit === undefined ? {} : { commit: commit.slice(0, 12) }),
+        ...(settings.client ? { mode: 'client' } : { kafka: node.kafkaAddresses.join(',') }),
+        rest: node.restUrl,
+        clusterId: node.clusterId,
+      })
     const signal = await stopped
     logger.info('stopping', { signal })
     await withinLimit(node.close(), isClustered ? LEAVE_MAX_MS : STOP_MAX_MS)

@@ -59,11 +59,11 @@ export async function startClientNode(
     attempt.onStop('destination client', () => connected.client.close())
     return { ...connected, links: await openNodeLinks({ ...connected, settings, environment, startup: attempt }) }
   })
-  const restUrl = await serveRest({ settings, environment, startup, client, clusterId }, links)
+  const { restUrl, health } = await serveRest({ settings, environment, startup, client, clusterId }, links)
   await links.members.start(advertisedUrl(settings.rest, restUrl))
   // Not awaited: the state topic may have no leader for a while, and REST reports that.
   links.engine.start().catch(error => logger.error('the link engine did not start', { error: messageOf(error) }))
-  return { clusterId, kafkaAddresses: [], restUrl, close: () => startup.stop() }
+  return { clusterId, kafkaAddresses: [], restUrl, health, close: () => startup.stop() }
 }
 
 async function openNodeLinks({ settings, environment: { logger }, startup, client }: Start): Promise<Links> {
@@ -88,8 +88,10 @@ async function openNodeLinks({ settings, environment: { logger }, startup, clien
   return { ...links, sources }
 }
 
-/** Resolves to the URL that it listens on. */
-async function serveRest({ settings, environment, startup, client, clusterId }: Start, links: Links): Promise<string> {
+async function serveRest(
+  { settings, environment, startup, client, clusterId }: Start,
+  links: Links,
+): Promise<Pick<RunningNode, 'restUrl' | 'health'>> {
   const { logger, version } = environment
   const { engine, destination, forwarding, nodeCalls, tunnels } = links
   const { membership, store } = links.members
@@ -123,6 +125,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     const lost = lostNodes(store).find(node => node.nodeId === id)
     return lost ? recordDeparture(store, lost) : refuseUnregister(id)
   }
+  const health = clientHealth(parts)
   const restUrl: string = await startRest(
     {
       settings: settings.rest,
@@ -138,7 +141,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
         acls: clientAclAdmin(client),
         nodes: { nodes, unregister },
         placement: clientPlacement,
-        health: clientHealth(parts),
+        health,
         metrics: [
           nodeMetrics(environment),
           links.sources,
@@ -160,7 +163,7 @@ async function serveRest({ settings, environment, startup, client, clusterId }: 
     },
     startup,
   )
-  return restUrl
+  return { restUrl, health }
 }
 
 /** Distinguishes this node from the others. It survives a restart, unless the port is chosen at random. */

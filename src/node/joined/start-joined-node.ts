@@ -96,11 +96,11 @@ export async function startJoinedNode(
   const links = await makeLinks(start, cluster, storage)
   const serving = await serveClients(start, { ...cluster, ...storage, ...links })
   const placement = await watchPlacement(start, { ...cluster, ...links })
-  const restUrl = await serveRest(start, { ...cluster, ...storage, ...links, ...serving, placement })
+  const { restUrl, health } = await serveRest(start, { ...cluster, ...storage, ...links, ...serving, placement })
   await becomeBroker(start, { ...cluster, ...storage, ...serving, restUrl })
   startLinks(start, { ...cluster, ...links })
   const { clusterId } = cluster
-  return { clusterId, kafkaAddresses: addressesOf(serving.servers), restUrl, close: () => startup.stop() }
+  return { clusterId, kafkaAddresses: addressesOf(serving.servers), restUrl, health, close: () => startup.stop() }
 }
 
 type Cluster = Awaited<ReturnType<typeof enterCluster>> & { readonly brokerConfigs: BrokerDefaults }
@@ -293,7 +293,6 @@ async function watchPlacement({ settings, environment, startup }: Start, of: Clu
   return await openPlacement(parts, startup)
 }
 
-/** Resolves to where it answers. */
 async function serveRest(
   { settings, environment, startup }: Start,
   of: Cluster & Storage & Links & Serving & { readonly placement: Placement },
@@ -350,7 +349,7 @@ async function serveRest(
   const restOptions = { ...settings, connectors, settings: settings.rest, application, controller, file, clock, logger }
   const restUrl = await startRest(restOptions, startup)
   plain.listensAt(restUrl)
-  return restUrl
+  return { restUrl, health }
 }
 
 /** Not awaited: the state of the links may have no leader for a while, and REST tells so. */

@@ -138,6 +138,7 @@ export async function startStandaloneNode(
     clusterId: store.meta.clusterId,
     kafkaAddresses: addressesOf(servers),
     restUrl,
+    health: application.health,
     close: () => startup.stop(),
   }
 }

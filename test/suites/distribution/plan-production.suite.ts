@@ -72,7 +72,11 @@ async function startService(t: TestContext, directory: string, instance: string)
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: /^Environment="NODE_EXTRA_CA_CERTS=(.*)"$/m.exec(unit)?.[1] }
   const node = await startProcess('sh', ['-c', `exec ${command}`], { cwd: '/', env })
   t.after(() => node.stop())
-  await eventually(() => match(node.output(), /the node is ready/), { ...WAIT, intervalMs: 200 })
+  await eventually(() => match(node.output(), /the node is ready/), { ...WAIT, intervalMs: 10 })
+  // The runbook continues at this line, so the node must be able to work at once.
+  const { rest } = JSON.parse(/^.*the node is ready.*$/m.exec(node.output())?.[0] ?? '')
+  const readiness = await fetch(`${rest}/readyz`)
+  strictEqual(readiness.status, 200, await readiness.text())
 }
 
 /** The status of a request to the first node, with the address and the credentials of the scrape config. */
