@@ -1,3 +1,4 @@
+/** The wait between the start of a node and its log line, over a manual clock. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
