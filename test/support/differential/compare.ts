@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ClientRecord } from '../clients/client-record.ts'
 import type { HistoryEntry } from '../scenarios/mirror-link.ts'
+import { rewindMaxMs } from './settings.ts'
 import { firstOpenOffset, type Ledger, type TopicRun } from './topic-run.ts'
 
 export interface SeenRecord extends ClientRecord {
@@ -196,20 +197,33 @@ export function* keyDifferences(seen: Observation): Generator<string> {
   }
 }
 
-/** A recovery point sets a group back to one of its commits, or to the log start offset if it had none by then. */
-export function isRewound({ source, mirror: { group, uncommitted }, run }: Observation): boolean {
-  if (!run.mayBeRewound || !group || !source.group) return false
+/** A group without a commit at the recovery point must repeat every record within the rewind limit of its first one. */
+function firstCommitBound({ source, run }: Observation): number {
+  const sinceMs = (run.firstCommitMs ?? 0) - rewindMaxMs
+  const recent = source.uncommitted.records.find(({ timestamp }) => timestamp >= sinceMs)
+  return Math.min(recent?.offset ?? Infinity, source.group?.offset ?? 0)
+}
+
+/** A recovery point sets a group back to one of its commits, or to a place before the first, which has no metadata. */
+export function isRewound(seen: Observation): boolean {
+  const { source, mirror, run } = seen
+  if (!run.mayBeRewound || !mirror.group || !source.group) return false
+  const { offset, metadata } = mirror.group
   return (
-    group.offset <= uncommitted.start || (group.offset <= source.group.offset && run.commits.includes(group.offset))
+    offset <= mirror.uncommitted.start ||
+    (offset <= source.group.offset && run.commits.includes(offset)) ||
+    (metadata === '' && offset <= firstCommitBound(seen))
   )
 }
 
 /** A stop moves a group that has read every record past the handover's markers. */
-export function isPastMarkers({ source, mirror: { group, uncommitted }, run, isStopped }: Observation): boolean {
+export function isPastMarkers(seen: Observation): boolean {
+  const { source, run, isStopped } = seen
+  const { group, uncommitted } = seen.mirror
   if (!isStopped || !group || !source.group || group.offset !== uncommitted.end) return false
   const { offset: last } = source.group
-  const commits = run.mayBeRewound ? [uncommitted.start, ...run.commits.filter(commit => commit <= last)] : []
-  return [last, ...commits].some(
+  const targets = [uncommitted.start, firstCommitBound(seen), ...run.commits.filter(commit => commit <= last)]
+  return [last, ...(run.mayBeRewound ? targets : [])].some(
     commit => commit < group.offset && uncommitted.records.every(({ offset }) => offset < commit),
   )
 }

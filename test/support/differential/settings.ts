@@ -18,12 +18,13 @@ export const forgetfulSource = {
   'producer.id.expiration.check.interval.ms': '300',
   'quota.window.num': '2',
 }
+/** Paused mirrors and open transactions hold the recovery point back, and the log start offsets trail it this long. */
+export const rewindMaxMs = 3000
 const syncs = {
   'topic.config.sync.ms': '2000',
   'consumer.offset.sync.enable': 'true',
   'consumer.offset.sync.ms': '2000',
-  // Paused mirrors and open transactions hold the recovery point back, and the log start offsets trail it this long.
-  'consumer.offset.rewind.max.ms': '3000',
+  'consumer.offset.rewind.max.ms': String(rewindMaxMs),
   'mirror.failover.source.timeout.ms': '3000',
   'consumer.offset.group.filters': '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}',
 }

@@ -54,6 +54,8 @@ export class TopicRun<Played extends Pick<History, 'topic' | 'configs'> = Histor
   readonly ledgers = [this.ledger]
   /** The offsets that the topic's group has committed in the first partition. */
   readonly commits: number[] = []
+  /** When the source acknowledged the first of them. */
+  firstCommitMs: number | undefined
   /** The failover of its mirror has used a recovery point. */
   mayBeRewound = false
   policy: string
@@ -109,7 +111,9 @@ export class TopicRun<Played extends Pick<History, 'topic' | 'configs'> = Histor
       }
       case 'commit-offset':
         this.commits.push(offset)
-        return await this.#call({ op: step.op, offset, metadata: `after ${this.ledger.size} records` })
+        await this.#call({ op: step.op, offset, metadata: `after ${this.ledger.size} records` })
+        this.firstCommitMs ??= Date.now()
+        return
       case 'configure':
         this.policy = step.configs['cleanup.policy'] ?? this.policy
         return await this.#source.alterConfigs(topic, step.configs)
