@@ -46,7 +46,9 @@ export class Topic {
     this.name = name
     this.partitions = sites.pick([[0], [0, 1]])
     this.copies = [new Copy(sites.east, name), new Copy(sites.west, name)]
-    const policy = sites.plan.has('compaction') && { 'cleanup.policy': 'compact' }
+    // Kafka refuses DeleteRecords unless the policy includes delete.
+    const compacted = sites.plan.has('deletedRecords') ? 'compact,delete' : 'compact'
+    const policy = sites.plan.has('compaction') && { 'cleanup.policy': compacted }
     this.#configs = { 'retention.ms': String(4 * DAY_MS), 'max.message.bytes': '400000', ...policy }
   }
 
