@@ -37,7 +37,8 @@ test('the failover ends at its stop offset, and leaves no transaction open', { s
   const placed = async (topic = TOPIC) => (await partitionsAt(cluster.bootstrap, topic))[0]
   const ends = async () => (await here.describe(TOPIC)).partitions.flatMap(is => [is.lastStable, is.highWatermark])
   await source.createTopic(TOPIC)
-  await source.produce(TOPIC, { records: [{ value: 'replicated' }], transaction: { id: 'writer', end: 'commit' } })
+  // A producer id would get a reset marker if the leader were killed before the standby knew that it is reserved.
+  await source.produce(TOPIC, { records: [{ value: 'first' }, { value: 'second' }], idempotent: false })
   await (await MirrorLink.create(first, 'west', { bootstrap: origin.bootstrap })).mirror(TOPIC)
   for (const topic of [TOPIC, '__lockstep_state'])
     await eventually(async () => strictEqual((await placed(topic))?.isr.length, 3), POLL)
