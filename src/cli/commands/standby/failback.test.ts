@@ -1,7 +1,8 @@
 /** A failback exports and deletes the new records of the cluster that it chooses, so it must never choose the primary. */
-import { equal, throws } from 'node:assert/strict'
+import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { returnedOf } from './failback.ts'
+import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
+import { previewOf, returnedOf } from './failback.ts'
 
 /** By topic: the status, or the time of a stop. A negative time stands for a topic that was deleted since. */
 function halfOf(name: string, topics: Record<string, string | number>) {
@@ -44,4 +45,26 @@ test('the operator chooses if each cluster is the primary of a topic', () => {
   throws(() => chosen({ a: 5 }, { b: 5 }), /--standby east or --standby west/)
   throws(() => chosen({ a: 7, b: 'ACTIVE' }, { a: 5, b: 5 }), /--standby/)
   equal(chosen({}, { a: 5 }, 'west-id'), 'west')
+})
+
+const stillMirrored = { mirror_topic_name: 'a', error_code: 400, error_message: `${STILL_MIRRORED} (ACTIVE)` }
+const accepted = { mirror_topic_name: 'a', error_code: null, error_message: null }
+
+function previewed(west: Record<string, string | number>, first: object) {
+  const responses = [[first], [accepted]]
+  return previewOf(
+    halfOf('east', {}).side as never,
+    halfOf('west', west) as never,
+    async () => responses.shift() as never,
+  )
+}
+
+test('a failback just after a failover waits until the stop is published', async () => {
+  deepEqual(await previewed({ a: 5 }, stillMirrored), [accepted])
+})
+
+test('any other refusal is final', async () => {
+  deepEqual(await previewed({ a: 'ACTIVE' }, stillMirrored), [stillMirrored])
+  const other = { ...stillMirrored, error_message: 'it does not exist on this cluster' }
+  deepEqual(await previewed({ a: 5 }, other), [other])
 })

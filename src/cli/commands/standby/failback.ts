@@ -1,6 +1,7 @@
 /** `lockstep failback`: makes the old primary the standby of the cluster that has taken over. */
 import { pause } from '../../../admin/pause.ts'
 import { listed } from '../../../core/listed.ts'
+import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { type Cause, causesOf } from '../../../rest/text/protection-text.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -70,7 +71,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
     (other?.mirrors.get(topic)?.mirror_status ?? 'STOPPED') === 'STOPPED'
   const send: Request = (more, selection = { pattern: '.*' }) =>
     side.context.admin.alterMirrors(pair.name, RESTORE, selection, { recopy: true, ...more })
-  const preview = await previewOf(side, send)
+  const preview = await previewOf(side, other, send)
   // A topic that the primary has recreated is accepted, so only a refusal shows that it is still gone.
   const gone = preview.filter(row => isRefused(row) && isDeleted(row.mirror_topic_name))
   const all = preview.filter(row => !gone.includes(row))
@@ -169,13 +170,20 @@ const keptText = (side: Side, gone: readonly AlterRow[]): string =>
   `The primary has deleted ${listed(gone.map(row => row.mirror_topic_name))}. ` +
   `If you no longer need the old records, delete them on ${sideText(side)} too.`
 
-/** A node that has just started selects no topic until it has read the other cluster's status. */
-async function previewOf(side: Side, send: Request): Promise<AlterRow[]> {
+/**
+ * Waits until the node has read the other cluster's current status. A node that has just started selects no topic, and
+ * just after a failover it refuses the topics whose stop is not published yet.
+ */
+export async function previewOf(side: Side, other: Half | undefined, send: Request): Promise<AlterRow[]> {
+  const isOutdated = ({ mirror_topic_name: topic, error_message: message }: AlterRow): boolean =>
+    other?.mirrors.get(topic)?.mirror_status === 'STOPPED' && message?.includes(STILL_MIRRORED) === true
   const deadlineMs = performance.now() + FIRST_READ_MS
+  let rows: AlterRow[] = []
   for (; performance.now() < deadlineMs; await pause(POLL_MS, undefined)) {
-    const rows = await send({ validateOnly: true })
-    if (rows.length > 0) return rows
+    rows = await send({ validateOnly: true })
+    if (rows.length > 0 && !rows.some(isOutdated)) break
   }
+  if (rows.length > 0) return rows
   throw new Error(`${sideText(side)} finds no topic that the other cluster has taken over. Run: lockstep status`)
 }
 

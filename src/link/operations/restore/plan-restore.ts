@@ -7,6 +7,7 @@ import { mapBounded } from '../../../core/async/bounded-work.ts'
 import type { Phase } from '../../../core/async/phases.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
+import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -285,5 +286,5 @@ function assertPromoted(
 ): void {
   const mirror = contents.mirrorsNamed(topic.name).find(({ linkId }) => linkId === link.linkId)
   if (mirror && mirror.topicId === topic.topicId && isMirroring(mirror))
-    throw refuse(`the remote cluster mirrors it (${mirror.state}): promote it or fail it over there first`)
+    throw refuse(`${STILL_MIRRORED} (${mirror.state}): promote it or fail it over there first`)
 }
