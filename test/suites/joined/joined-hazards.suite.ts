@@ -107,19 +107,25 @@ test('what another tool takes off a fence is up again, told and counted, and rea
   await link.waitForStatus('orders', 'ACTIVE')
 })
 
+async function overlappingIds(): Promise<number[]> {
+  const dryRun = `/links/${link.name}/mirrors:promote?validate_only=true`
+  const { data } = (await node.rest.call('POST', dryRun, { mirror_topic_names: ['orders'] })) as {
+    data: { overlapping_producer_ids: number[] }[]
+  }
+  return data[0]?.overlapping_producer_ids ?? []
+}
+
 test('a promote with a broker down: the other one leads, no producer is taken for one of the source, and the one that comes back follows', {
   skip,
 }, async () => {
   const { cluster, here } = fixture
   await mirrors.areEqualEverywhere('orders', node)
+  // The broker that is killed may hold the block of these ids, and the node reserves them only every two seconds.
+  await eventually(async () => ok((await overlappingIds()).length < PRODUCERS))
   await cluster.node(2).kill()
   await eventually(async () => deepStrictEqual((await mirrors.view('orders'))[0]?.isr.toSorted(), [1, NODE_ID]))
-  const dryRun = `/links/${link.name}/mirrors:promote?validate_only=true`
-  const { data } = (await node.rest.call('POST', dryRun, { mirror_topic_names: ['orders'] })) as {
-    data: { overlapping_producer_ids: number[] }[]
-  }
   // The producer of a rejected write may have received one of the other ids before the node reserved them.
-  const resetIds = data[0]?.overlapping_producer_ids ?? []
+  const resetIds = await overlappingIds()
   ok(heldIds.every(id => resetIds.includes(id)) && resetIds.length < PRODUCERS, `${resetIds}`)
   await link.must('promote', ['orders'])
   await link.waitForStatus('orders', 'STOPPED')
