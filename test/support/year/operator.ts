@@ -129,10 +129,14 @@ export async function failBack(company: Company): Promise<void> {
     company.violate('the status needs no action after a failover')
   await Promise.all(standby.kafka.nodes.map(node => node.start()))
   await standby.startNodes()
-  if (company.runsRelease) await standby.run(`mirror truncate-and-restore ${ALL} --recopy --export-dir stranded`)
+  // A broker that is killed before its next checkpoint forgets a DeleteRecords that the mirror has followed.
+  const history = standby.wasPurged ? ' --export-history' : ''
+  standby.wasPurged = false
+  if (company.runsRelease)
+    await standby.run(`mirror truncate-and-restore ${ALL} --recopy --export-dir stranded${history}`)
   else {
     const choice = company.hasPairContext ? '' : ` --standby ${standby.kafka.clusterId}`
-    options.log(await company.contextFor(standby).run(`failback --force${choice}`))
+    options.log(await company.contextFor(standby).run(`failback --force${choice}${history}`))
   }
 }
 

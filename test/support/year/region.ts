@@ -74,6 +74,8 @@ export class Region {
   readonly directory: string
   /** By properties file. */
   readonly nodes = new Map<string, RunningProcess>()
+  /** Records were deleted here since the last failback. */
+  wasPurged = false
   readonly #premises: Premises
   #passwords = 0
 
