@@ -125,6 +125,17 @@ test('each fault and each unknown value is the result of its check', async () =>
   }
 })
 
+test('a partition that has just moved to another node gets time to catch up, and fails if it does not', async () => {
+  const catchingUp = reason('NOT_CAUGHT_UP', 'DEGRADED')
+  const link = { link_error: 'NO_ERROR' }
+  const first = [catchingUp]
+  const reports = await Promise.all([
+    drillWith({ link }, { listMirrors: async () => [{ ...HEALTHY.mirror, ...first.pop() }] }),
+    drillWith({ link, mirror: catchingUp }),
+  ])
+  deepEqual(reports.map(unpassed), ['', 'mirrors FAILED'])
+})
+
 test('a request that fails makes its checks unknown', async () => {
   const cases = {
     describeLink: 'mirrors UNKNOWN',

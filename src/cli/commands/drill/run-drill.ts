@@ -55,8 +55,9 @@ const NO_FACTS: Facts = {
 }
 
 export const SAMPLE_DEFAULT = 1000
-const ATTEMPTS_MAX = 3
+const ATTEMPTS_MAX = 4
 const RETRY_MS = 2000
+const OF_NEW_LEADER = ['LAG_UNKNOWN', 'NOT_CAUGHT_UP']
 
 const NEVER_TESTED = [
   "The drill did not test the clients' addresses, credentials and restart, or whether the destination can take their load.",
@@ -108,10 +109,9 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
     admin.rest.get<NodeDataList>('/nodes', { query: { check_credentials: true } }),
     previewed.catch(() => {}),
   ])
-  const link = await admin.describeLink(name, { includeTasks: true })
+  const { link, mirrors } = await readSettled(request)
   // The dry run's syncs renew the recovery point, which must not hide how old it usually is.
   if (typeof before.recovery_point?.age_ms === 'number') link.recovery_point = before.recovery_point
-  const mirrors = (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED')
   const topics = mirrors.map(({ mirror_topic_name: topic }) => topic)
   const facts = {
     ...NO_FACTS,
@@ -149,6 +149,19 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
   }
   const { times, outcomes: ofCanary } = await rehearse(request, link, mirrors)
   return { facts: { ...facts, cost: dryRun.cost, canary: times }, outcomes: { ...outcomes, ...ofCanary } }
+}
+
+/** Reads the link and its running mirrors. A partition that has just moved to another node gets time to catch up. */
+async function readSettled(request: DrillRequest): Promise<{ link: LinkData; mirrors: MirrorData[] }> {
+  const { admin, link: name, signal } = request
+  for (let attempt = 1; ; attempt++) {
+    const link = await admin.describeLink(name, { includeTasks: true })
+    const mirrors = (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED')
+    const reasons = [link, ...mirrors].flatMap(({ health_reasons: all }) => all ?? [])
+    const maySettle = link.link_error === 'NO_ERROR' && reasons.some(({ code }) => OF_NEW_LEADER.includes(code))
+    if (!maySettle || attempt === ATTEMPTS_MAX) return { link, mirrors }
+    await delay(RETRY_MS, undefined, { signal })
+  }
 }
 
 /** A lag is unknown for a moment whenever a partition moves to another node, which is no fault. */
