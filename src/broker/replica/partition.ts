@@ -105,6 +105,10 @@ export class Partition extends Replica {
     return this.#replicas.followerEnd(id)
   }
 
+  registeredEnd(id: number): number {
+    return this.#replicas.registeredEnd(id)
+  }
+
   /**
    * The largest log end of any electable replica, including this one. It exceeds the local log end until all of them
    * have applied a truncation. Undefined if one has not fetched in this leader epoch, or if the ISR is below

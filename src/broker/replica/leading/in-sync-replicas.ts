@@ -174,6 +174,11 @@ export class InSyncReplicas {
     return this.#follower(id)?.endOffset ?? -1
   }
 
+  /** As `followerEnd`, but -1 if the last fetch came from another process than the one that is registered. */
+  registeredEnd(id: number): number {
+    return this.#follower(id)?.brokerEpoch === this.#context.brokerEpoch(id) ? this.followerEnd(id) : -1
+  }
+
   /** Log ends of the followers, -1 for one that has not fetched in this epoch. */
   get followerEnds(): ReadonlyMap<number, number> {
     return new Map(this.#followers.map(({ id, endOffset }) => [id, endOffset]))

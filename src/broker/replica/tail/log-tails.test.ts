@@ -181,6 +181,24 @@ test('a standby that is elected before it has applied a truncation resigns, and 
   await cluster.close()
 })
 
+// Kafka starts its replica fetchers before it registers, and so while its previous process is still in the ISR.
+test('a broker that restarts with a shorter log does not make the leader resign and lose its tail', async () => {
+  for (const isRegistered of [false, true]) {
+    const mirror = await Mirror.start(1, {}, [1001, 1])
+    await mirror.append(100, dated)
+    await mirror.settle()
+    const { cluster, clock, leader } = mirror
+    const { leaderEpoch } = cluster.partition
+    // The process is gone, and the leader's metadata does not show that yet.
+    cluster.delays.set(1001, { metadataMs: 1800 })
+    await cluster.kill(1, 'machine')
+    leader.followerFetched({ replicaId: 1, brokerEpoch: isRegistered ? 1_000_000 : -1, fetchOffset: 10 })
+    await clock.advance(5000)
+    deepStrictEqual([cluster.partition.leader, cluster.partition.leaderEpoch], [1001, leaderEpoch])
+    await cluster.close()
+  }
+})
+
 test("a mirror's own retention, and the data at risk, include the dropped records", async () => {
   const mirror = await Mirror.start(1, { 'log.roll.ms': '20' })
   await mirror.append(100, dated)

@@ -26,6 +26,8 @@ import { WholeLog } from './whole-log.ts'
 interface LedReplica extends TailedReplica {
   /** -1 for a follower that has not fetched in this leader epoch. */
   readonly followerEnds: ReadonlyMap<number, number>
+  /** -1 also if the last fetch came from another process than the one that is registered. */
+  registeredEnd(id: number): number
   logStartMoved(): void
 }
 
@@ -238,12 +240,14 @@ export class LogTails {
   /**
    * True if all in-sync brokers end below the tail. The previous leader has then truncated them, and died before this
    * node did the same. The node cannot give them the dropped records back.
+   *
+   * A broker that restarts fetches before it registers, while its previous process is still in the ISR. If its log is
+   * shorter then, it has lost records, and the tail may be their last copy.
    */
   #hasMissedTruncation(replica: LedReplica): boolean {
     const { tail } = replica.log
     if (!tail.isPartial) return false
-    const { followerEnds } = replica
-    const ends = this.brokers.brokersOf(replica).map(id => followerEnds.get(id) ?? -1)
+    const ends = this.brokers.brokersOf(replica).map(id => replica.registeredEnd(id))
     return ends.length > 0 && ends.every(end => end >= 0 && end < tail.startOffset)
   }
 
