@@ -54,7 +54,7 @@ export interface LogSupervisor {
   readonly signal: AbortSignal
   /** Describes how the log differs from the source from this offset on. Undefined if it does not. */
   compareTail(fromOffset: number): Promise<string | undefined>
-  /** The timestamp of the source's first record from this offset on, or -1 if there is none or it is unknown. */
+  /** The timestamp of the mirror's first record from this offset on, or -1 if there is none or it is unknown. */
   sourceTimestampAt(offset: number): Promise<number>
   /** Shows the log's state in the metrics before its first append, and keeps the log in use after an error. */
   attach(): void

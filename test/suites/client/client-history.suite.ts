@@ -211,6 +211,20 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
     await assertHoldsExactly(here, 'skipped', await readCommitted(there, 'skipped'))
   })
 
+  // A marker has the current time. It must not roll the segment, which would then hold only the deleted fillers.
+  test('a search for an early time works in a mirror that starts with the markers of an old transaction', async () => {
+    const sixDaysAgo = Date.now() - 6 * DAY_MS
+    await there.createTopic('aborted-first')
+    await there.produce('aborted-first', { generate: { count: 10, timestamp: sixDaysAgo, timestampStep: 1 } })
+    const generate = { count: 2, timestamp: sixDaysAgo + 100, timestampStep: 1 }
+    await there.produce('aborted-first', { generate, transaction: { id: 'aborted-first', end: 'abort' } })
+    await there.produce('aborted-first', { generate })
+    await there.deleteRecords('aborted-first', { 0: 10 })
+    await link.mirror('aborted-first', { 'segment.ms': String(DAY_MS) })
+    await caughtUp('aborted-first')
+    deepStrictEqual(await searchHistory(here, 'aborted-first', [0, 2, sixDaysAgo + 100]), [10, 10, 10])
+  })
+
   test('the health of a promoted topic names failing searches until its replica is replaced', async () => {
     const times = await writeMarkedHistory('hidden')
     await link.mirror('hidden')
