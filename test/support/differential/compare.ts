@@ -197,11 +197,19 @@ export function* keyDifferences(seen: Observation): Generator<string> {
   }
 }
 
+const TEST_MS_MAX = 3_600_000
+
 /** A group without a commit at the recovery point must repeat every record within the rewind limit of its first one. */
 function firstCommitBound({ source, run }: Observation): number {
   const sinceMs = (run.firstCommitMs ?? 0) - rewindMaxMs
   const recent = source.uncommitted.records.find(({ timestamp }) => timestamp >= sinceMs)
   return Math.min(recent?.offset ?? Infinity, source.group?.offset ?? 0)
+}
+
+/** The link searches from its last read without a commit, which is less than a test's duration before the first. */
+function isBeyondRewindLimit({ source, run }: Observation, offset: number): boolean {
+  const { timestamp = Infinity } = at(source.uncommitted, offset) ?? {}
+  return timestamp < (run.firstCommitMs ?? 0) - rewindMaxMs - TEST_MS_MAX
 }
 
 /** A recovery point sets a group back to one of its commits, or to a place before the first, which has no metadata. */
@@ -212,7 +220,7 @@ export function isRewound(seen: Observation): boolean {
   return (
     offset <= mirror.uncommitted.start ||
     (offset <= source.group.offset && run.commits.includes(offset)) ||
-    (metadata === '' && offset <= firstCommitBound(seen))
+    (metadata === '' && offset <= firstCommitBound(seen) && !isBeyondRewindLimit(seen, offset))
   )
 }
 
