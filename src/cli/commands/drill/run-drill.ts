@@ -157,8 +157,9 @@ async function readSettled(request: DrillRequest): Promise<{ link: LinkData; mir
   for (let attempt = 1; ; attempt++) {
     const link = await admin.describeLink(name, { includeTasks: true })
     const mirrors = (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED')
-    const reasons = [link, ...mirrors].flatMap(({ health_reasons: all }) => all ?? [])
-    const maySettle = link.link_error === 'NO_ERROR' && reasons.some(({ code }) => OF_NEW_LEADER.includes(code))
+    const maySettle =
+      link.link_error === 'NO_ERROR' &&
+      [link, ...mirrors].some(({ health_reasons: all }) => all?.some(({ code }) => OF_NEW_LEADER.includes(code)))
     if (!maySettle || attempt === ATTEMPTS_MAX) return { link, mirrors }
     await delay(RETRY_MS, undefined, { signal })
   }
