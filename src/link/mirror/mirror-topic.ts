@@ -28,7 +28,7 @@ import { type BrokerProgress, type IncidentCounts, PartitionMetrics } from './pa
 import { PartitionPipeline } from './partition/partition-pipeline.ts'
 import { PartitionWatch } from './partition/partition-watch.ts'
 import { ProgressGate } from './partition/progress-gate.ts'
-import { sourceTimestampAt } from './partition/source-timestamp.ts'
+import { sourceStartAt } from './partition/source-start.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
 import type { RecoveryLimits } from './recovery-limits.ts'
 import { TopicRules } from './topic-rules.ts'
@@ -198,7 +198,7 @@ export class MirrorTopic {
       openLog: () => destination.appender.open(record.topicId, partition),
       sink: (log, signal) => this.#sink(metrics, log, signal),
       compareTail: (log, fromOffset, signal) => divergenceFrom(this.#copies(partition, log, signal), fromOffset),
-      sourceTimestampAt: (offset, signal) => sourceTimestampAt({ source, sourceTopic, partition, signal }, offset),
+      sourceStartAt: (offset, signal) => sourceStartAt({ source, sourceTopic, partition, signal }, offset),
       fail: (failure, signal) => this.#fail([partition], failure, signal),
       clock,
       random,

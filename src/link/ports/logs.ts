@@ -48,14 +48,22 @@ export class MirrorLogConflict extends Error {
   }
 }
 
+/** The source's first record from an offset on. */
+export interface SourceStart {
+  /** -1 if it has none. */
+  readonly timestamp: number
+  /** True if the record lies above the offset, or belongs to a transaction, which may have been aborted. */
+  readonly mayBeGap: boolean
+}
+
 /** What the engine offers to a log whose writes can take minutes, or land at an unexpected offset. */
 export interface LogSupervisor {
   /** Aborted when mirroring stops. Calls in progress then end soon, and later ones fail. */
   readonly signal: AbortSignal
   /** Describes how the log differs from the source from this offset on. Undefined if it does not. */
   compareTail(fromOffset: number): Promise<string | undefined>
-  /** The timestamp of the mirror's first record from this offset on, or -1 if there is none or it is unknown. */
-  sourceTimestampAt(offset: number): Promise<number>
+  /** Undefined if the source has no record from this offset on, or cannot be read. */
+  sourceStartAt(offset: number): Promise<SourceStart | undefined>
   /** Shows the log's state in the metrics before its first append, and keeps the log in use after an error. */
   attach(): void
   /** Reports that the log has not confirmed its end for long, or that it has now. Nothing is fetched meanwhile. */

@@ -212,18 +212,22 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
   })
 
   // A marker has the current time. It must not roll the segment, which would then hold only the deleted fillers.
-  test('a search for an early time works in a mirror that starts with the markers of an old transaction', async () => {
-    const sixDaysAgo = Date.now() - 6 * DAY_MS
-    await there.createTopic('aborted-first')
-    await there.produce('aborted-first', { generate: { count: 10, timestamp: sixDaysAgo, timestampStep: 1 } })
-    const generate = { count: 2, timestamp: sixDaysAgo + 100, timestampStep: 1 }
-    await there.produce('aborted-first', { generate, transaction: { id: 'aborted-first', end: 'abort' } })
-    await there.produce('aborted-first', { generate })
-    await there.deleteRecords('aborted-first', { 0: 10 })
-    await link.mirror('aborted-first', { 'segment.ms': String(DAY_MS) })
-    await caughtUp('aborted-first')
-    deepStrictEqual(await searchHistory(here, 'aborted-first', [0, 2, sixDaysAgo + 100]), [10, 10, 10])
-  })
+  for (const [end, segmentMs] of [
+    ['abort', DAY_MS],
+    ['commit', 600_000],
+  ] as const)
+    test(`a search for an early time works in a mirror that starts with an old transaction (${end})`, async () => {
+      const [topic, sixDaysAgo] = [`${end}-first`, Date.now() - 6 * DAY_MS]
+      await there.createTopic(topic)
+      await there.produce(topic, { generate: { count: 10, timestamp: sixDaysAgo, timestampStep: 1 } })
+      const generate = { count: 2, timestamp: sixDaysAgo + 100, timestampStep: 1 }
+      await there.produce(topic, { generate, transaction: { id: topic, end } })
+      await there.produce(topic, { generate })
+      await there.deleteRecords(topic, { 0: 10 })
+      await link.mirror(topic, { 'segment.ms': String(segmentMs) })
+      await caughtUp(topic)
+      deepStrictEqual(await searchHistory(here, topic, [0, 2, sixDaysAgo + 100]), [10, 10, 10])
+    })
 
   test('the health of a promoted topic names failing searches until its replica is replaced', async () => {
     const times = await writeMarkedHistory('hidden')

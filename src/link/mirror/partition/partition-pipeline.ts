@@ -5,7 +5,7 @@ import { type Clock, sleep } from '../../../core/async/clock.ts'
 import type { Random } from '../../../core/async/random.ts'
 import { SerialQueue } from '../../../core/async/serial-queue.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher } from '../../ports/index.ts'
+import { beginLog, type FetchSink, type MirrorLog, type SourceFetcher, type SourceStart } from '../../ports/index.ts'
 import type { MirrorTopicError } from '../../state/records/mirror-topic-state.ts'
 import type { PartitionMetrics } from './partition-metrics.ts'
 
@@ -26,7 +26,7 @@ export interface PartitionPipelineOptions {
   readonly sink: (log: MirrorLog, signal: AbortSignal) => PipelineSink
   /** Describes how the log differs from the source from an offset on. */
   readonly compareTail: (log: MirrorLog, fromOffset: number, signal: AbortSignal) => Promise<string | undefined>
-  readonly sourceTimestampAt: (offset: number, signal: AbortSignal) => Promise<number>
+  readonly sourceStartAt: (offset: number, signal: AbortSignal) => Promise<SourceStart | undefined>
   /** Resolves when the failure is durable, or `signal` has aborted. */
   readonly fail: (failure: { error: MirrorTopicError; reason: string }, signal: AbortSignal) => Promise<void>
   readonly clock: Clock
@@ -137,7 +137,7 @@ export class PartitionPipeline {
   }
 
   #supervise(log: MirrorLog, signal: AbortSignal): void {
-    const { metrics, compareTail, sourceTimestampAt, fail } = this.#options
+    const { metrics, compareTail, sourceStartAt, fail } = this.#options
     let isFailing = false
     log.supervise({
       signal,
@@ -149,7 +149,7 @@ export class PartitionPipeline {
         else if (metrics.transientError === UNCONFIRMED_END) metrics.transientError = undefined
       },
       compareTail: fromOffset => compareTail(log, fromOffset, signal),
-      sourceTimestampAt: offset => sourceTimestampAt(offset, signal),
+      sourceStartAt: offset => sourceStartAt(offset, signal),
       fail(reason, isForeignWrite) {
         metrics.transientError = reason
         if (isFailing) return

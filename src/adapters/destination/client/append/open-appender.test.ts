@@ -31,7 +31,7 @@ const idleSupervisor = {
   attach() {},
   setWaiting() {},
   compareTail: async () => undefined,
-  sourceTimestampAt: async () => -1,
+  sourceStartAt: async () => undefined,
   fail: () => {},
 }
 

@@ -10,7 +10,13 @@ import type { StartEvidence } from '../../../../core/vocabulary/evidence.ts'
 import { hasErrorCode } from '../../../../kafka/client/broker-error.ts'
 import { BatchError } from '../../../../kafka/protocol/batches/batch-error.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
-import type { AppendResult, LogSupervisor, MirrorLog, MirrorLogState } from '../../../../link/ports/index.ts'
+import type {
+  AppendResult,
+  LogSupervisor,
+  MirrorLog,
+  MirrorLogState,
+  SourceStart,
+} from '../../../../link/ports/index.ts'
 import { APPENDED } from '../../../../link/ports/index.ts'
 import { tombstoneFillers } from '../records/fillers.ts'
 import type { Fillers } from '../records/merge-writes.ts'
@@ -162,7 +168,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       const fillersEnd = this.#needsLeadingMarker ? offset - 1 : offset
       if (fillersEnd > this.#cursor.end) {
         await this.#options.startFill.begin(this.#cursor, fillersEnd)
-        await this.#completeStart(fillersEnd, supervisor?.signal, await supervisor?.sourceTimestampAt(offset))
+        await this.#completeStart(fillersEnd, supervisor?.signal, await supervisor?.sourceStartAt(offset))
       }
       if (fillersEnd < offset) await this.#fillGap(offset, supervisor)
     })
@@ -437,7 +443,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     await cursor.locate()
     const pending = cursor.facts.get('startOffset')
     if (pending !== undefined)
-      await this.#completeStart(pending, supervisor?.signal, await supervisor?.sourceTimestampAt(pending))
+      await this.#completeStart(pending, supervisor?.signal, await supervisor?.sourceStartAt(pending))
     const fromOffset = this.#uncomparedFrom()
     if (fromOffset !== undefined && supervisor)
       try {
@@ -462,10 +468,12 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return this.#options.topics.config(this.#cursor.log.topicId, key)
   }
 
-  /** A stop has no `sourceTimestamp`, because it must not need the source. */
-  async #completeStart(offset: number, signal: Signal, sourceTimestamp = -1): Promise<void> {
+  /** A stop has no `start`, because it must not need the source. */
+  async #completeStart(offset: number, signal: Signal, start?: SourceStart): Promise<void> {
+    const { timestamp: sourceTimestamp = -1, mayBeGap = false } = start ?? {}
+    const mayPrecedeMarker = mayBeGap && !this.#usesTombstones
     const config = (key: string) => this.#config(key)
-    const fill = { offset, sourceTimestamp, batchBytesMax: this.#batchBytesMax(), config, signal }
+    const fill = { offset, sourceTimestamp, mayPrecedeMarker, batchBytesMax: this.#batchBytesMax(), config, signal }
     await this.#filling(offset, () => this.#options.startFill.complete(this.#cursor, fill))
   }
 
@@ -524,15 +532,19 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (cursor.end !== end) throw new Error(`an earlier transaction has moved the log end to offset ${cursor.end}`)
   }
 
+  get #usesTombstones(): boolean {
+    const { log } = this.#cursor
+    return this.#options.fillPolicy(log.topicId).tombstones && log.isCompacted
+  }
+
   /** Undefined unless the policy allows tombstones in this gap. */
   async #tombstones(
     gap: GapWrite,
     next: PlannedWrite | undefined,
     last: PlannedWrite,
   ): Promise<Iterable<BatchWrite> | undefined> {
-    const { log, facts } = this.#cursor
-    if (next?.kind !== 'batch' || !this.#options.fillPolicy(log.topicId).tombstones || !log.isCompacted)
-      return undefined
+    const { facts } = this.#cursor
+    if (next?.kind !== 'batch' || !this.#usesTombstones) return undefined
     await this.#cursor.register()
     if (next.maxTimestamp >= (facts.get('producer')?.createdAtMs ?? 0)) return undefined
     const tombstones = tombstoneFillers(gap, next, this.#batchBytesMax())

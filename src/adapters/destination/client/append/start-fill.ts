@@ -14,6 +14,8 @@ export interface Fill {
    * their timestamp. Unless they are older than the record, they can end a search by time or for the largest timestamp.
    */
   readonly sourceTimestamp: number
+  /** True if the first offset after the fillers may get a marker, which has the current time. */
+  readonly mayPrecedeMarker: boolean
   readonly batchBytesMax: number
   /** The effective value of a topic config. */
   readonly config: (key: string) => string | null | undefined
@@ -33,14 +35,16 @@ const LASTING_SEGMENT_MS = 3_600_000
  * Without the source's record, fillers get the timestamp 0. Kafka dates a segment without any timestamp by its file, so
  * that segment would end every search for an earlier time once it has rolled. If the first batch had the timestamp 0,
  * however, the first record would roll the segment, which would then end a search for the time 0.
+ * A marker rolls a segment of old fillers in the same way.
  */
-function datesOf({ sourceTimestamp, config }: Fill): { timestamp: number; isFirstUndated: boolean } {
-  if (sourceTimestamp >= 0) return { timestamp: sourceTimestamp - 1, isFirstUndated: false }
+function datesOf({ sourceTimestamp, mayPrecedeMarker, config }: Fill): { timestamp: number; isFirstUndated: boolean } {
+  const isLasting = Number(config('segment.ms') ?? Infinity) >= LASTING_SEGMENT_MS
+  if (sourceTimestamp >= 0) return { timestamp: sourceTimestamp - 1, isFirstUndated: mayPrecedeMarker && isLasting }
   // Under a limit, the broker rejects the timestamp 0, and accepts a record without a timestamp.
   const limits = ['before', 'difference'].flatMap(kind => config(`message.timestamp.${kind}.max.ms`) ?? [])
   const isUnlimited = limits.length > 0 && limits.every(limit => Number(limit) >= Number.MAX_SAFE_INTEGER)
   if (!isUnlimited) return { timestamp: -1, isFirstUndated: false }
-  return { timestamp: 0, isFirstUndated: Number(config('segment.ms') ?? Infinity) >= LASTING_SEGMENT_MS }
+  return { timestamp: 0, isFirstUndated: isLasting }
 }
 
 export class StartFill {

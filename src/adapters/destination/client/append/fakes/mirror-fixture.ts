@@ -207,13 +207,16 @@ export class MirrorFixture {
       if (!signal.aborted) this.failures.set(partition, reason)
     }
     const compareTail = async (from: number) => this.difference(partition, from, log?.state().logEndOffset)
-    const sourceTimestampAt = async (offset: number) => this.source[offset - this.startOffset]?.timestamp ?? -1
+    const sourceStartAt = async (offset: number) => {
+      const record = this.source[offset - this.startOffset]
+      return record ? { timestamp: record.timestamp, mayBeGap: false } : undefined
+    }
     let log: MirrorLog | undefined
     while (!signal.aborted && !this.failures.has(partition)) {
       try {
         log ??= await node.appender.open(TOPIC_ID, partition)
         node.logs[partition] = log
-        log.supervise({ signal, compareTail, sourceTimestampAt, fail, attach() {}, setWaiting() {} })
+        log.supervise({ signal, compareTail, sourceStartAt, fail, attach() {}, setWaiting() {} })
         await beginLog(log, this.startOffset)
         while (!signal.aborted && !this.failures.has(partition)) {
           // As with a real fetcher, an idle partition gets no response.
