@@ -209,16 +209,17 @@ export class Partition extends Replica {
   }
 
   /**
-   * Records a follower's position, and proposes adding it to the ISR if it is in sync. The caller has checked its epoch
+   * Records a follower's position, and proposes the ISR change that follows from it. The caller has checked its epoch
    * and offset. Throws PartitionUnavailable if it is no replica, or has a stale broker epoch.
    */
   followerFetched(fetch: FollowerFetch): void {
     this.#replicas.fetched(fetch, this.visibleEnd)
     this.#hold.shown(fetch.fetchOffset)
     const { highWatermark, visibleEnd: logEndOffset } = this
-    const mayJoin = this.#hold.isKnown && !this.assignment.isr.includes(fetch.replicaId)
-    if (mayJoin && this.#replicas.expandBy(fetch.replicaId, { logEndOffset, highWatermark }))
-      this.#context.isrChangeWanted(this)
+    const hasProposed = this.assignment.isr.includes(fetch.replicaId)
+      ? this.#replicas.removeRestarted(fetch.replicaId, highWatermark)
+      : this.#hold.isKnown && this.#replicas.expandBy(fetch.replicaId, { logEndOffset, highWatermark })
+    if (hasProposed) this.#context.isrChangeWanted(this)
     if (this.#advanceHighWatermark()) this.changed()
   }
 

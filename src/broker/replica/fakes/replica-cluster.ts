@@ -130,6 +130,10 @@ export class ReplicaCluster {
     return this.#member(id).running?.replicas
   }
 
+  brokerEpoch(id: number): number {
+    return this.#member(id).epoch
+  }
+
   /** Begins a new life of the broker: registered under a new epoch, unfenced. */
   async start(id: number): Promise<void> {
     const member = this.#member(id)

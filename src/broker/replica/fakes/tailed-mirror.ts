@@ -118,9 +118,8 @@ export class Mirror {
   async fetch(fetchOffset: number, maxWaitMs = 500) {
     const { leader } = this
     const targets = [target(leader, { fetchOffset, lastFetchedEpoch: leader.log.epochAt(fetchOffset - 1) ?? -1 })]
-    const [fetched] = await this.done(
-      fetchFromLog(this.replicas, query(targets, { replicaId: 2, maxWaitMs }), this.clock),
-    )
+    const request = query(targets, { replicaId: 2, brokerEpoch: this.cluster.brokerEpoch(2), maxWaitMs })
+    const [fetched] = await this.done(fetchFromLog(this.replicas, request, this.clock))
     ok(fetched)
     return fetched
   }

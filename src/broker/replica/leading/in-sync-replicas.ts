@@ -156,6 +156,15 @@ export class InSyncReplicas {
     return left.length < isr.length && this.#propose(left)
   }
 
+  /**
+   * Proposes removing a member that has restarted without all committed records, even the last Kafka broker. A broker
+   * fetches before it registers, and the controller removes its previous process only when that one's session ends.
+   */
+  removeRestarted(replicaId: number, highWatermark: number): boolean {
+    if (this.#proposal || this.followerEnd(replicaId) >= highWatermark || !this.#hasRestarted(replicaId)) return false
+    return this.#propose(this.#assignment.isr.filter(id => id !== replicaId))
+  }
+
   /** Call only after a definite rejection. A proposal that may be committed must keep limiting the high watermark. */
   refused(proposal: IsrProposal): void {
     if (this.#proposal === proposal) this.#proposal = undefined
@@ -176,7 +185,7 @@ export class InSyncReplicas {
 
   /** As `followerEnd`, but -1 if the last fetch came from another process than the one that is registered. */
   registeredEnd(id: number): number {
-    return this.#follower(id)?.brokerEpoch === this.#context.brokerEpoch(id) ? this.followerEnd(id) : -1
+    return this.#hasRestarted(id) ? -1 : this.followerEnd(id)
   }
 
   /** Log ends of the followers, -1 for one that has not fetched in this epoch. */
@@ -189,6 +198,11 @@ export class InSyncReplicas {
     const memberEpochs = new Map(isr.map(id => [id, this.#follower(id)?.brokerEpoch ?? -1]))
     this.#proposal = { isr, leaderEpoch, partitionEpoch, memberEpochs }
     return true
+  }
+
+  #hasRestarted(id: number): boolean {
+    const registered = this.#context.brokerEpoch(id)
+    return registered !== undefined && registered !== this.#follower(id)?.brokerEpoch
   }
 
   #isLate(id: number, logEndOffset: number): boolean {

@@ -199,6 +199,23 @@ test('a broker that restarts with a shorter log does not make the leader resign 
   }
 })
 
+test('such a broker leaves the ISR before its session ends, unless it has every committed record', async () => {
+  const mirror = await Mirror.start(1, {}, [1001, 1])
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const { cluster, clock, leader } = mirror
+  cluster.delays.set(1, { fetchMs: 60_000 })
+  await clock.advance(600)
+  const after = async (fetchOffset: number) => {
+    leader.followerFetched({ replicaId: 1, brokerEpoch: -1, fetchOffset })
+    await clock.advance(200)
+    return [cluster.partition.isr.toSorted(), leader.lostRange?.from]
+  }
+  deepStrictEqual(await after(100), [[1, 1001], undefined])
+  deepStrictEqual(await after(10), [[1001], 10])
+  await cluster.close()
+})
+
 test("a mirror's own retention, and the data at risk, include the dropped records", async () => {
   const mirror = await Mirror.start(1, { 'log.roll.ms': '20' })
   await mirror.append(100, dated)

@@ -240,9 +240,7 @@ export class LogTails {
   /**
    * True if all in-sync brokers end below the tail. The previous leader has then truncated them, and died before this
    * node did the same. The node cannot give them the dropped records back.
-   *
-   * A broker that restarts fetches before it registers, while its previous process is still in the ISR. If its log is
-   * shorter then, it has lost records, and the tail may be their last copy.
+   * A broker that has restarted with a shorter log does not count. It is about to leave the ISR.
    */
   #hasMissedTruncation(replica: LedReplica): boolean {
     const { tail } = replica.log
