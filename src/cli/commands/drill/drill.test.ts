@@ -129,11 +129,14 @@ test('a partition that has just moved to another node gets time to catch up, and
   const catchingUp = reason('NOT_CAUGHT_UP', 'DEGRADED')
   const link = { link_error: 'NO_ERROR' }
   const first = [catchingUp]
+  const unknownLag = { ...reason('LAG_UNKNOWN', 'UNKNOWN'), partitions: [{ last_known_lag: null, waiting_for: null }] }
+  const dryRuns = Array(4).fill(unknownLag)
   const reports = await Promise.all([
+    drillWith({ link }, { alterMirrors: async () => [{ ...HEALTHY.row, ...dryRuns.pop() }] }),
     drillWith({ link }, { listMirrors: async () => [{ ...HEALTHY.mirror, ...first.pop() }] }),
     drillWith({ link, mirror: catchingUp }),
   ])
-  deepEqual(reports.map(unpassed), ['', 'mirrors FAILED'])
+  deepEqual(reports.map(unpassed), ['', '', 'mirrors FAILED'])
 })
 
 test('a request that fails makes its checks unknown', async () => {

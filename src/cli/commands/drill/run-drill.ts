@@ -129,7 +129,9 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
     return { facts, outcomes: { mirrors: ofMirrors, ...outcomes } }
   }
   const selected = new Set(topics)
-  const dryRun = await previewed.then(
+  const hasSettled = mirrors.every(({ health }) => health === 'HEALTHY')
+  const current = previewed.then(all => (hasSettled && all.some(isMoving) ? dryRunOf(request, link) : all))
+  const dryRun = await current.then(
     all => {
       const rows = all.filter(row => selected.has(row.mirror_topic_name))
       return { outcome: judgeDryRun(topics, rows, facts.mode), cost: costOf(link, topics, rows), rows }
@@ -166,16 +168,15 @@ async function readSettled(request: DrillRequest): Promise<{ link: LinkData; mir
 }
 
 /** A lag is unknown for a moment whenever a partition moves to another node, which is no fault. */
+const isMoving = (row: AlterRow): boolean =>
+  row.health_reasons?.some(({ code }) => code === 'LAG_UNKNOWN') ||
+  (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null))
+
 async function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
   const request = { query: { validate_only: true, drill: true }, body: { mirror_topic_name_pattern: '.*' } }
   for (let attempt = 1; ; attempt++) {
     const { data } = await admin.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link)}:failover`, request)
-    const isMoving = data.some(
-      row =>
-        row.health_reasons?.some(({ code }) => code === 'LAG_UNKNOWN') ||
-        (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null)),
-    )
-    if (!isMoving || error !== 'NO_ERROR' || attempt === ATTEMPTS_MAX) return data
+    if (!data.some(isMoving) || error !== 'NO_ERROR' || attempt === ATTEMPTS_MAX) return data
     await delay(RETRY_MS, undefined, { signal })
   }
 }
