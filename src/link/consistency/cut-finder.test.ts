@@ -20,8 +20,8 @@ function finderOf(...logs: (readonly Batch[])[]) {
   for (const [log, batches] of logs.entries())
     for (const [offset, [kind, producerId, epoch, commit]] of batches.entries())
       finder.add(log, [kind, offset, offset + 1, producerId, epoch], commit && [commit])
-  const limit = logs.map(({ length }) => length)
-  return (floor: number[], horizon = limit) => {
+  const ends = logs.map(({ length }) => length)
+  return (floor: number[], horizon = ends, limit = ends) => {
     const found = finder.find({ floor, horizon, limit })
     return found.kind === 'cut' ? found.cut.logs.map(({ end }) => end) : found.kind
   }
@@ -39,6 +39,12 @@ test('a cut with a transaction of the new producer id has the last one of the ol
 test('it has the one before, if the last transaction of the old id was aborted', () => {
   const old = [...ended('commit', 'old', LAST - 1), ...ended('abort', 'old', LAST)]
   deepEqual(finderOf(old, ended('commit', 'new', 0))([0, 2]), [1, 2])
+})
+
+test('an id that ends beyond the readings does not delay the cut of a set that lags', () => {
+  const find = () => finderOf(ended('commit', 'other', 0), ended('commit', 'old', LAST))
+  deepEqual(find()([2, 0], [2, 0], [2, 0]), [2, 0])
+  deepEqual(find()([2, 0], [2, 0], [2, 2]), 'incomplete')
 })
 
 test('the last transaction of an id is not chosen without the transaction whose record it has consumed', () => {

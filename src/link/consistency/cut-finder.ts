@@ -116,9 +116,12 @@ const isSettled = ({ isChosen, outcome }: Transaction): boolean => isChosen || o
 const isBelowCut = ({ marker, log, transaction }: Part): boolean => marker < log.cut && isSettled(transaction)
 const hasEnded = ({ parts }: Transaction): boolean => parts.some(({ marker, log }) => marker < log.horizon)
 const isWhole = (transaction: Transaction): boolean => transaction.outcome === 'commit' && hasEnded(transaction)
+/** Logs that are ahead of the others have batches beyond the readings, which must not delay the cut. */
+const isLastBelowLimit = ({ epoch, parts }: Transaction): boolean =>
+  epoch === LAST_EPOCH && parts.some(({ marker, log }) => marker < log.limit)
 /** A chosen transaction may depend on this one, which has ended too late to be known in full. */
 const isMissed = ({ transaction, first, log }: Part): boolean =>
-  (transaction.epoch === LAST_EPOCH || (transaction.outcome === 'commit' && first < log.consumed)) &&
+  (isLastBelowLimit(transaction) || (transaction.outcome === 'commit' && first < log.consumed)) &&
   transaction.outcome !== undefined &&
   !transaction.isChosen &&
   !hasEnded(transaction)
