@@ -52,6 +52,8 @@ export class PeerReplication {
         ...options,
         ...peers.tails,
         led: () => hosted.led,
+        waiting: () =>
+          [...this.guard.compared].filter(({ identity }) => !hosted.get(replicaKey(identity.topicId, identity.index))),
         image: () => options.image() ?? assert.fail('replicas exist only after the first image'),
         resign: ({ topicId, index }, reason) =>
           options.damaged(hosted.leader(replicaKey(topicId, index), true), reason),

@@ -270,6 +270,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
     if (present) await this.#retire(present, ledElsewhere(present.name, assignment.leader))
     const options = await this.#replicaOptions(topic, index, how)
     if (leads && guard && !(await guard.mayLead(options.identity, options.log, assignment))) {
+      this.tails?.limit.opened(options)
       const message = `${topic.name}-${index} is being compared with its followers`
       return this.#hosted.goOffline(key, new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, message))
     }

@@ -49,6 +49,7 @@ export interface Follower {
 /** The comparison of an unverified log with its followers, within one leader epoch. */
 interface Comparison {
   readonly identity: PartitionIdentity
+  readonly log: PartitionLog
   readonly leaderEpoch: number
   readonly own: LogPosition
   readonly sinceMs: number
@@ -66,6 +67,11 @@ export class TruncationGuard {
 
   constructor(options: TruncationGuardOptions) {
     this.#options = options
+  }
+
+  /** The logs of the comparisons, including those that have been confirmed. */
+  get compared(): Iterable<Pick<Comparison, 'identity' | 'log'>> {
+    return this.#comparisons.values()
   }
 
   /** Marks a log whose contents come from disk. */
@@ -101,7 +107,7 @@ export class TruncationGuard {
     if (this.#comparisons.get(key)?.leaderEpoch === leaderEpoch) return false
     const own = await positionOf(log)
     const sinceMs = this.#options.clock.monotonicMs()
-    this.#comparisons.set(key, { identity, leaderEpoch, own, sinceMs, followers: new Map(), state: 'collecting' })
+    this.#comparisons.set(key, { identity, log, leaderEpoch, own, sinceMs, followers: new Map(), state: 'collecting' })
     return false
   }
 

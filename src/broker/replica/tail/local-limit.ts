@@ -15,6 +15,8 @@ import { inSyncBrokers, type TailedReplica, type TailPeers } from './tailed-repl
 export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'> {
   readonly brokerId: number
   readonly hosted: Iterable<TailedReplica>
+  /** The logs that have no replica until the node has compared them with its followers. They cannot drop segments. */
+  readonly waiting: () => readonly (Pick<TailedReplica, 'log'> & { readonly identity: { readonly topic: string } })[]
   readonly image: () => MetadataImage
   readonly storageFailed: (replica: TailedReplica, error: unknown) => void
   readonly clock: Clock
@@ -65,11 +67,17 @@ export class LocalLimit {
   }
 
   get usedBytes(): number {
-    return this.#limited().reduce((sum, { log }) => sum + log.sizeBytes, 0)
+    return this.#limited().reduce((sum, { log }) => sum + log.sizeBytes, this.#waitingBytes)
+  }
+
+  get #waitingBytes(): number {
+    const { waiting, kindOf } = this.#options
+    const mirrors = waiting().filter(({ identity }) => kindOf(identity.topic).endsWith('mirror'))
+    return mirrors.reduce((sum, { log }) => sum + log.sizeBytes, 0)
   }
 
   /** The next sweep corrects the sum if the log does not count, or has counted before. */
-  opened({ log }: TailedReplica): void {
+  opened({ log }: Pick<TailedReplica, 'log'>): void {
     this.#usedBytes += log.sizeBytes
   }
 
@@ -172,7 +180,7 @@ export class LocalLimit {
   async #sweep(): Promise<void> {
     const { bytesMax, hosted, clock, storageFailed } = this.#options
     const beganMs = clock.monotonicMs()
-    this.#usedBytes = this.#appendingBytes
+    this.#usedBytes = this.#appendingBytes + this.#waitingBytes
     for (const { log } of hosted) this.#usedBytes += log.sizeBytes
     // Only now is it worth finding out which logs count.
     if (this.#usedBytes > SHARE.high * bytesMax) this.#usedBytes = this.#appendingBytes + this.usedBytes
