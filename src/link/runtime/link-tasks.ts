@@ -252,6 +252,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   }
   const changed = ({ mirrorTopic }: MirrorRecord, changes: ReadonlyMap<string, string | null>) =>
     logger.info('synced the topic configs of a mirror', { topic: mirrorTopic, ...Object.fromEntries(changes) })
+  const confirmed = new WeakMap<MirrorRecord, string>()
   return async (mirrors, signal) => {
     const owned = () => copiedTopicConfigs(link.configs)
     const view = await link.status.recent()
@@ -267,7 +268,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     const { source } = link
     const { destination } = parts
     const of = { source, destination, topicConfigs, owned, isMirrored, trueConfigs: trueConfigsOf }
-    return await syncTopicConfigs({ ...of, signal, changed }, mirrors)
+    return await syncTopicConfigs({ ...of, signal, confirmed, changed }, mirrors)
   }
 }
 

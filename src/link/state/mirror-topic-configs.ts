@@ -158,6 +158,12 @@ export class MirrorTopicConfigs {
     this.#readForStop.set(topicId, values)
   }
 
+  /** True if these are the source's last known values. */
+  hasRead(topicId: Uuid, values: ReadonlyMap<string, string>): boolean {
+    const known = [this.#readForStop.get(topicId), this.#followed.get(topicId)]
+    return [...values].every(([key, value]) => value === known.find(each => each?.has(key))?.get(key))
+  }
+
   /** The mirror's retention, now or after a change. */
   retentionOf(record: MirrorRecord, change?: RetentionChange): MirrorRetention {
     return mirrorRetention(this.#retentionFacts(record, change))

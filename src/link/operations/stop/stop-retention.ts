@@ -10,6 +10,7 @@ import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
+import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
@@ -43,17 +44,26 @@ export async function readSourceRetention(
     return
   const names = mirrors.map(({ sourceTopic }) => sourceTopic)
   try {
-    const [described, view] = await withDeadline(context.clock, ofLink.must(SOURCE_TIMEOUT_KEY), signal =>
-      Promise.all([source.describeTopicConfigs(names, signal, RETENTION_KEYS), status.recent()]),
-    )
-    for (const mirror of mirrors) {
-      if (mayHaveUnpublishedFence(view, mirror)) continue
-      const { topicId, sourceTopic: name, sourceTopicId } = mirror
-      const published = trueConfigs(view, { name, topicId: sourceTopicId })
-      const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
-      const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
-      context.topicConfigs.readForStop(topicId, values)
-    }
+    const read = await withDeadline(context.clock, ofLink.must(SOURCE_TIMEOUT_KEY), async signal => {
+      const [described, view] = await Promise.all([
+        source.describeTopicConfigs(names, signal, RETENTION_KEYS),
+        status.recent(),
+      ])
+      const all = mirrors.flatMap(mirror => {
+        if (mayHaveUnpublishedFence(view, mirror)) return []
+        const { topicId, sourceTopic: name, sourceTopicId } = mirror
+        const published = trueConfigs(view, { name, topicId: sourceTopicId })
+        const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
+        const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
+        return { ...mirror, values, isNew: described.has(name) && !context.topicConfigs.hasRead(topicId, values) }
+      })
+      // New values may be those of a topic that was deleted and created again.
+      const doubted = all.flatMap(({ isNew, sourceTopic }) => (isNew ? sourceTopic : []))
+      const found = doubted.length > 0 ? await source.describeTopics(doubted, signal) : []
+      const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
+      return all.filter(each => isSameTopicId(ids.get(each.sourceTopic) ?? each.sourceTopicId, each.sourceTopicId))
+    })
+    for (const { topicId, values } of read) context.topicConfigs.readForStop(topicId, values)
   } catch (error) {
     context.logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
   }

@@ -57,6 +57,24 @@ test('a key that is unknown here is listed, and stops nothing else; a paused mir
   await fixture.engine.stop()
 })
 
+// The mirror is then the only copy, and retention would delete the old records of a compacted topic.
+test('a source topic that was deleted and created again does not give the mirror its configs', async t => {
+  const { fixture, source, configs, round } = await mirroring()
+  t.after(() => fixture.engine.stop())
+  source.configs.set('cleanup.policy', { value: 'compact', overridden: true })
+  await round()
+  const before = configs()
+  equal(before['cleanup.policy'], 'compact')
+  const recreated = fixture.source.addTopic('orders', 1)
+  recreated.configs.set('cleanup.policy', { value: 'delete', overridden: true })
+  recreated.configs.set('retention.ms', { value: '1000', overridden: true })
+  await round()
+  deepEqual(configs(), before)
+  recreated.configs.set('retention.ms', { value: '999000000000', overridden: true })
+  await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
+  deepEqual(configs(), before)
+})
+
 // The values of a source that was slow to answer undid what a failover had set to keep what the topic holds.
 test('a mirror that stopped while the source was asked keeps its configs', async () => {
   const { fixture, source, configs } = await mirroring()

@@ -3,6 +3,7 @@
 import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
+import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
@@ -32,6 +33,8 @@ export interface TopicConfigsSyncParts {
    * The intended values of the configs that a write fence overrides at the source. Other configs apply as described.
    */
   readonly trueConfigs: (mirror: MirrorRecord) => TopicConfigs | undefined
+  /** Outlasts the round. It has the text of the configs that were last known to be those of each mirror's source. */
+  readonly confirmed: WeakMap<MirrorRecord, string>
   /** Called with the configs that were changed on a mirror. */
   readonly changed: (record: MirrorRecord, changes: ReadonlyMap<string, string | null>) => void
 }
@@ -48,13 +51,15 @@ export async function syncTopicConfigs(
   const requested = parts.owned()
   const keys = sourceKeysOf(new Set([...requested, ...RETENTION_KEYS]))
   const { found, errors } = await queryTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
+  const bySource = new Map(found)
+  const ofSameTopic = await withSameSource(parts, mirrors, bySource)
+  errors.push(...ofSameTopic.errors)
   const owned = new Set([...parts.owned()].filter(key => requested.has(key)))
   const isKnown = (key: string): boolean => destination.defaultTopicConfig(key) !== undefined
   const unsynced = new Set(RETENTION_KEYS.filter(key => !owned.has(key)))
-  const bySource = new Map(found)
   const translations = new Map<TopicConfigs, ReturnType<typeof translateTopicConfigs>>()
   await Promise.all(
-    mirrors.map(async record => {
+    ofSameTopic.mirrors.map(async record => {
       const described = bySource.get(record.sourceTopic)
       // The mirror has stopped, or one of the topics was deleted. Other components report that.
       if (!described || !destination.topicById(record.topicId) || !isMirrored(record)) return
@@ -74,6 +79,32 @@ export async function syncTopicConfigs(
     }),
   )
   return errors
+}
+
+/**
+ * DescribeConfigs goes by name, so it also describes a topic that was deleted and created again. Those configs could
+ * make the mirror delete the only copy of the records. The topic id is therefore read whenever the configs have changed.
+ */
+async function withSameSource(
+  { source, signal, confirmed }: TopicConfigsSyncParts,
+  mirrors: readonly MirrorRecord[],
+  bySource: ReadonlyMap<string, TopicConfigs>,
+): Promise<{ mirrors: MirrorRecord[]; errors: TaskError[] }> {
+  const texts = new Map([...new Set(bySource.values())].map(configs => [configs, JSON.stringify([...configs])]))
+  const textOf = ({ sourceTopic }: MirrorRecord): string | undefined => {
+    const configs = bySource.get(sourceTopic)
+    return configs && texts.get(configs)
+  }
+  const changed = mirrors.filter(record => bySource.has(record.sourceTopic) && textOf(record) !== confirmed.get(record))
+  if (changed.length === 0) return { mirrors: [...mirrors], errors: [] }
+  const names = [...new Set(changed.map(({ sourceTopic }) => sourceTopic))]
+  const { found, errors } = await queryTopics(names, some => source.describeTopics(some, signal), signal)
+  const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
+  for (const record of changed) {
+    const [id, text] = [ids.get(record.sourceTopic), textOf(record)]
+    if (id && text && isSameTopicId(id, record.sourceTopicId)) confirmed.set(record, text)
+  }
+  return { mirrors: mirrors.filter(record => textOf(record) === confirmed.get(record)), errors }
 }
 
 async function follow(
