@@ -43,7 +43,7 @@ test('a seed gives the same history every time', async () => {
 })
 
 testHistories('two sites switch back and forth, and lose no record that is not exported', 'failback', {
-  kept: [1, 3, 7, 770_005, 496_183_087, 820_002_001],
+  kept: [1, 3, 7, 770_005, 496_183_087, 628_348_760, 820_002_001],
   exercises: [
     'records',
     'promote',

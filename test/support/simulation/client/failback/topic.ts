@@ -113,9 +113,12 @@ export class Topic {
 
   /** Runs before the controller deletes this copy. */
   async checkDeletion(copy: Copy): Promise<void> {
-    assert(copy.topicId && this.replaceable.has(copy.topicId), `${copy} is deleted without the operator's request`)
+    const isRequested = copy.topicId !== undefined && this.replaceable.has(copy.topicId)
     for (const partition of this.partitions) {
       const [own, peer] = [await copy.contents(partition), await this.peerOf(copy).contents(partition)]
+      // If the response to its creation was lost, a node takes the new copy for a topic that a client has created.
+      const isUnusedSuccessor = this.replaceable.size > 0 && own.end === 0
+      assert(isRequested || isUnusedSuccessor, `${copy} is deleted without the operator's request`)
       for (const [offset, text] of own.records) {
         const isKept = peer.records.get(offset) === text || this.written.get(text)?.isExported
         assert(isKept, `${copy} is deleted, but only it has ${text} at offset ${offset} of partition ${partition}`)
