@@ -16,7 +16,7 @@ import {
 } from '../../../../src/link/fakes/source-writer.ts'
 
 export const TOPICS = ['in', 'repartition', 'changelog', 'out', 'peeked']
-const LAST_EPOCH = 32_766
+export const LAST_EPOCH = 32_766
 
 export interface Transaction extends Producer {
   /** It stays the same when the producer id changes. */

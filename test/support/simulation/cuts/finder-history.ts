@@ -8,12 +8,12 @@ import {
   type TransactionStart,
 } from '../../../../src/link/consistency/cut-finder.ts'
 import { OFFSETS_TOPIC } from '../../../../src/link/fakes/source-writer.ts'
-import { Application, type Batch, type Log } from './application.ts'
+import { Application, type Batch, LAST_EPOCH, type Log } from './application.ts'
 import { judge } from './judge.ts'
 
 const SEARCHES = 8
 const ROUNDS = 12
-/** The most successive rounds without a cut, once a search has had one. */
+/** The most successive rounds without a cut, once a search has had one. A round in which a producer id ends is free. */
 const DROUGHT_MAX = 8
 
 interface Reading {
@@ -111,6 +111,16 @@ export class FinderHistory {
     this.#positions.set(log, Math.max(position, end))
   }
 
+  /** True if the last transaction of a producer id got a marker between the horizon and the limit. */
+  #hasIdEnded(): boolean {
+    const [horizon, limit] = this.#readings.slice(-2)
+    return this.#application.logs.some((log, index) =>
+      log.batchAt
+        .slice(horizon?.ends[index], limit?.ends[index])
+        .some(({ kind, transaction }) => kind !== 'data' && transaction?.epoch === LAST_EPOCH),
+    )
+  }
+
   #check(result: CutResult, floor: Reading): void {
     this.#count(`results of kind ${result.kind}`)
     this.#waiting = result.kind === 'waiting' ? floor : undefined
@@ -120,7 +130,8 @@ export class FinderHistory {
     }
     if (result.kind !== 'cut') {
       if (this.#drought === undefined) return
-      ok(result.kind === 'incomplete' && ++this.#drought <= DROUGHT_MAX, `the cuts have stopped: ${result.kind}`)
+      if (!this.#hasIdEnded()) this.#drought++
+      ok(result.kind === 'incomplete' && this.#drought <= DROUGHT_MAX, `the cuts have stopped: ${result.kind}`)
       return
     }
     const { cut } = result
