@@ -93,6 +93,10 @@ export async function assertSameRecords({ site, topic }: Cell, count = Number.PO
   }
 }
 
+/** `assertOnBrokers` needs only one broker, but the high watermark waits for the fetches of the whole ISR. */
+const assertCommitted = (cell: Cell) =>
+  eventually(() => assertSameRecords(cell), { timeoutMs: 10_000, intervalMs: 500 })
+
 const writeMore = ({ site, topic }: Cell) => write(site.there, topic)
 const assertActive = ({ node, topic }: Cell) => assertStatus(node, topic, 'ACTIVE')
 const assertStopped = ({ node, topic }: Cell) => assertStatus(node, topic, 'STOPPED')
@@ -133,7 +137,7 @@ export const OPERATIONS = {
     prepare: createSourceTopic,
     command: ({ topic }) => `mirror create ${topic} --link ${LINK}`,
     assertEffect: assertOnBrokers,
-    assertData: cell => assertSameRecords(cell),
+    assertData: assertCommitted,
   },
   growth: {
     prepare: createMirror,
@@ -143,7 +147,7 @@ export const OPERATIONS = {
       await write(site.there, topic, { partitions: 4 })
     },
     assertEffect: assertOnBrokers,
-    assertData: cell => assertSameRecords(cell),
+    assertData: assertCommitted,
   },
   pause: {
     prepare: createMirror,
@@ -232,7 +236,7 @@ export const OPERATIONS = {
       await assertStatus(cell.node, cell.topic, 'ACTIVE')
       await assertOnBrokers(cell)
     },
-    assertData: cell => assertSameRecords(cell),
+    assertData: assertCommitted,
   },
   drain: {
     stage: 2,
@@ -248,7 +252,7 @@ export const OPERATIONS = {
           ok(name !== topic || !replicas.includes(drained), `node ${drained} still holds ${name}-${partition}`)
         }
     },
-    assertData: cell => assertSameRecords(cell),
+    assertData: assertCommitted,
   },
 } as const satisfies Record<string, Operation>
 
