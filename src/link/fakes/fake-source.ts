@@ -392,7 +392,7 @@ export class FakeSource implements SourceClusterFactory {
     fetching.checkedIn = source.leaderEpoch
     const offset = this.requestedOffset ?? sink.position().offset
     if (offset < source.logStartOffset || offset > source.highWatermark) {
-      const range = { earliest: source.logStartOffset, latest: source.highWatermark }
+      const range = { earliest: source.logStartOffset, latest: source.highWatermark, sentMs: this.#clock.monotonicMs() }
       return sink.onTransientError({ kind: 'offset-out-of-range', fetchOffset: offset, ...range })
     }
     const { highWatermark, logStartOffset, leaderEpoch } = source

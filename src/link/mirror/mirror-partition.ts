@@ -487,7 +487,7 @@ export class MirrorPartition implements FetchSink {
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
     const { log, metrics, logger, followsLogStart } = this.#options
-    const { earliest, latest } = transientError
+    const { earliest, latest, sentMs } = transientError
     const { logEndOffset } = log.state()
     if (transientError.fetchOffset !== this.position().offset) return 'continue'
     this.#fetchFrom = 0
@@ -495,8 +495,7 @@ export class MirrorPartition implements FetchSink {
       return this.#truncated(`the source ends at offset ${latest}, but the mirror has data up to ${logEndOffset}`)
     // The offset is in range again. The error came from a leader that had just been elected.
     if (earliest <= logEndOffset) return 'continue'
-    const nowMs = this.#options.clock.monotonicMs()
-    metrics.lag.seen({ highWatermark: latest, sentMs: nowMs, receivedMs: nowMs })
+    metrics.lag.seen({ highWatermark: latest, sentMs, receivedMs: this.#options.clock.monotonicMs() })
     if (earliest === latest && !this.#isLastingEmpty(earliest)) return { retryAfterMs: 1000 }
     try {
       this.#assertKeepsCut(earliest)

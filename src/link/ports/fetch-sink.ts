@@ -52,6 +52,8 @@ export type TransientFetchError =
       readonly fetchOffset: number
       readonly earliest: number
       readonly latest: number
+      /** The monotonic time at which the two offsets were requested. They are no older. */
+      readonly sentMs: number
     }
   | { readonly kind: 'topic-missing'; readonly message: string }
   /** The topic exists and does not have this partition. */

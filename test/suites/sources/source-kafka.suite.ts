@@ -10,7 +10,7 @@ import { type Uuid, ZERO_UUID } from '../../../src/core/uuid.ts'
 import { BrokerConnection } from '../../../src/kafka/network/broker-connection.ts'
 import { ErrorCode } from '../../../src/kafka/protocol/errors.ts'
 import { DeleteTopicsApi } from '../../../src/kafka/protocol/messages/20-delete-topics.ts'
-import type { SourceCluster, TransientFetchError } from '../../../src/link/ports/index.ts'
+import type { SourceCluster } from '../../../src/link/ports/index.ts'
 import { eventually } from '../../support/eventually.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster, shortSession } from '../../support/kafka/cluster.ts'
@@ -153,8 +153,11 @@ for (const version of ['4.3.1', '3.9.2'] as const) {
     const sink = new CollectingSink({ topicId })
     source.fetcher.start('moving', 0, sink)
     await eventually(() => strictEqual(sink.offset, 100))
-    const expected: TransientFetchError = { kind: 'offset-out-of-range', fetchOffset: 0, earliest: 55, latest: 100 }
-    deepStrictEqual(sink.transientErrors, [expected])
+    const expected = { kind: 'offset-out-of-range', fetchOffset: 0, earliest: 55, latest: 100, sentMs: 0 }
+    deepStrictEqual(
+      sink.transientErrors.map(error => ({ ...error, sentMs: 0 })),
+      [expected],
+    )
     strictEqual(sink.batches.at(-1)?.logStartOffset, 55)
     await deleteTopic(cluster, 'moving')
     await eventually(() => strictEqual(sink.transientErrors.at(-1)?.kind, 'topic-missing'))

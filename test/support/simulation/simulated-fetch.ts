@@ -121,7 +121,11 @@ export class SimulatedFetch {
     const { sink } = this.#target
     const { offset } = sink.position()
     if (offset < log.logStartOffset || offset > log.logEndOffset) {
-      const range = { earliest: log.logStartOffset, latest: log.highWatermark }
+      const range = {
+        earliest: log.logStartOffset,
+        latest: log.highWatermark,
+        sentMs: this.#process.clock.monotonicMs(),
+      }
       if ((await this.#travel()) || this.#stopping.signal.aborted) return 'continue'
       const decision = await sink.onTransientError({ kind: 'offset-out-of-range', fetchOffset: offset, ...range })
       return decision === 'continue' && sink.position().offset === offset ? { retryAfterMs: backoffMs } : decision

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Uuid } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import type { TransientFetchError } from '../../../link/ports/index.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { startBench } from '../fakes/fetch-bench.ts'
 
@@ -119,8 +118,11 @@ test('an offset out of range is reported with what the leader has, and the sink 
   }
   source.fetcher.start('orders', 0, sink)
   await until(() => sink.offset === 40)
-  const expected: TransientFetchError = { kind: 'offset-out-of-range', fetchOffset: 10, earliest: 30, latest: 40 }
-  assert.deepEqual(sink.transientErrors, [expected])
+  const expected = { kind: 'offset-out-of-range', fetchOffset: 10, earliest: 30, latest: 40, sentMs: 0 }
+  assert.deepEqual(
+    sink.transientErrors.map(error => ({ ...error, sentMs: 0 })),
+    [expected],
+  )
   assert.deepEqual(sink.received, upTo(40, 30))
 })
 
@@ -134,7 +136,12 @@ test('a sink that stays out of range is asked again with growing pauses', async 
     sink.transientErrors.length >= 5 && sink.transientErrors.length <= 12,
     `${sink.transientErrors.length} troubles`,
   )
-  assert.deepEqual(sink.transientErrors[0], { kind: 'offset-out-of-range', fetchOffset: 99, earliest: 0, latest: 0 })
+  assert.partialDeepStrictEqual(sink.transientErrors[0], {
+    kind: 'offset-out-of-range',
+    fetchOffset: 99,
+    earliest: 0,
+    latest: 0,
+  })
 })
 
 test('a topic that was recreated stops being read at once', async t => {

@@ -136,10 +136,11 @@ export class PartitionOutcomes {
           isolation: 'read_uncommitted',
           signal: partition.signal,
         })
+      const sentMs = this.#options.clock.monotonicMs()
       const [earliest, latest] = await Promise.all([send('earliest'), send('latest')])
       const bounds = { earliest: earliest.get(partition.partition) ?? 0, latest: latest.get(partition.partition) ?? 0 }
       if (fetchOffset >= bounds.earliest && fetchOffset <= bounds.latest) return undefined
-      return { kind: 'offset-out-of-range', fetchOffset, ...bounds }
+      return { kind: 'offset-out-of-range', fetchOffset, ...bounds, sentMs }
     } catch (error) {
       const { failure, message } = sourceErrorOf(error)
       return {
