@@ -13,7 +13,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { followsSource } from '../../state/records/mirror-topic-state.ts'
-import { queryTopics } from '../query-topics.ts'
+import { withSameSource } from '../same-source.ts'
 
 /** One topic of this cluster with its counterpart. */
 export interface SyncedTopic {
@@ -64,13 +64,7 @@ export function localMirrors(
     },
     // Commits name a topic without its id. Those in a recreated source topic refer to records that the mirror lacks.
     confirmed: async () => {
-      const sourceTopics = mirrors.map(({ sourceTopic }) => sourceTopic)
-      const { found, errors } = await queryTopics(sourceTopics, some => source.describeTopics(some, signal), signal)
-      const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
-      const same = mirrors.filter(({ sourceTopic, sourceTopicId }) => {
-        const id = ids.get(sourceTopic)
-        return id !== undefined && isSameTopicId(id, sourceTopicId)
-      })
+      const { same, errors } = await withSameSource(source, mirrors, signal)
       return { names: new Set(same.map(({ mirrorTopic }) => mirrorTopic)), errors }
     },
   }

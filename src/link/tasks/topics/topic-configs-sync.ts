@@ -3,11 +3,11 @@
 import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { sourceKeysOf, translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
-import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { Destination, SourceCluster, SourceTopicConfig } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { queryTopics } from '../query-topics.ts'
+import { withSameSource } from '../same-source.ts'
 import { taskErrorOf, topicError } from '../sync-task.ts'
 
 export interface TopicConfigsSyncParts {
@@ -52,7 +52,7 @@ export async function syncTopicConfigs(
   const keys = sourceKeysOf(new Set([...requested, ...RETENTION_KEYS]))
   const { found, errors } = await queryTopics(names, some => source.describeTopicConfigs(some, signal, keys), signal)
   const bySource = new Map(found)
-  const ofSameTopic = await withSameSource(parts, mirrors, bySource)
+  const ofSameTopic = await withConfirmedConfigs(parts, mirrors, bySource)
   errors.push(...ofSameTopic.errors)
   const owned = new Set([...parts.owned()].filter(key => requested.has(key)))
   const isKnown = (key: string): boolean => destination.defaultTopicConfig(key) !== undefined
@@ -85,7 +85,7 @@ export async function syncTopicConfigs(
  * DescribeConfigs goes by name, so it also describes a topic that was deleted and created again. Those configs could
  * make the mirror delete the only copy of the records. The topic id is therefore read whenever the configs have changed.
  */
-async function withSameSource(
+async function withConfirmedConfigs(
   { source, signal, confirmed }: TopicConfigsSyncParts,
   mirrors: readonly MirrorRecord[],
   bySource: ReadonlyMap<string, TopicConfigs>,
@@ -97,13 +97,8 @@ async function withSameSource(
   }
   const changed = mirrors.filter(record => bySource.has(record.sourceTopic) && textOf(record) !== confirmed.get(record))
   if (changed.length === 0) return { mirrors: [...mirrors], errors: [] }
-  const names = [...new Set(changed.map(({ sourceTopic }) => sourceTopic))]
-  const { found, errors } = await queryTopics(names, some => source.describeTopics(some, signal), signal)
-  const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
-  for (const record of changed) {
-    const [id, text] = [ids.get(record.sourceTopic), textOf(record)]
-    if (id && text && isSameTopicId(id, record.sourceTopicId)) confirmed.set(record, text)
-  }
+  const { same, errors } = await withSameSource(source, changed, signal)
+  for (const record of same) confirmed.set(record, textOf(record) ?? '')
   return { mirrors: mirrors.filter(record => textOf(record) === confirmed.get(record)), errors }
 }
 
