@@ -10,7 +10,6 @@ import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
-import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
@@ -18,6 +17,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { withSameSource } from '../../tasks/same-source.ts'
 import type { ActionResult } from './mirror-positions.ts'
 
 type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>
@@ -55,15 +55,14 @@ export async function readSourceRetention(
         const published = trueConfigs(view, { name, topicId: sourceTopicId })
         const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
         const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
-        return { ...mirror, values, isNew: described.has(name) && !context.topicConfigs.hasRead(topicId, values) }
+        return { mirror, values, isNew: described.has(name) && !context.topicConfigs.hasRead(topicId, values) }
       })
       // New values may be those of a topic that was deleted and created again.
-      const doubted = all.flatMap(({ isNew, sourceTopic }) => (isNew ? sourceTopic : []))
-      const found = doubted.length > 0 ? await source.describeTopics(doubted, signal) : []
-      const ids = new Map(found.map(({ name, topicId }) => [name, topicId]))
-      return all.filter(each => isSameTopicId(ids.get(each.sourceTopic) ?? each.sourceTopicId, each.sourceTopicId))
+      const doubted = all.flatMap(({ mirror, isNew }) => (isNew ? mirror : []))
+      const same = new Set(doubted.length > 0 ? (await withSameSource(source, doubted, signal)).same : [])
+      return all.filter(({ mirror, isNew }) => !isNew || same.has(mirror))
     })
-    for (const { topicId, values } of read) context.topicConfigs.readForStop(topicId, values)
+    for (const { mirror, values } of read) context.topicConfigs.readForStop(mirror.topicId, values)
   } catch (error) {
     context.logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
   }

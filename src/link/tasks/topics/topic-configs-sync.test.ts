@@ -75,6 +75,26 @@ test('a source topic that was deleted and created again does not give the mirror
   deepEqual(configs(), before)
 })
 
+test('a failover takes a new retention only from a source topic whose id it could confirm', async t => {
+  for (const [isDeleted, expected] of [
+    [false, '999000000000'],
+    [true, undefined],
+  ] as const) {
+    const { fixture, source, configs } = await mirroring()
+    t.after(() => fixture.engine.stop())
+    source.configs.set('retention.ms', { value: '999000000000', overridden: true })
+    const metadata = Promise.withResolvers<void>()
+    fixture.source.metadataSilence = metadata.promise
+    const request = { selection: { names: ['orders'] }, validateOnly: false }
+    const failover = fixture.engine.alterMirrors('west', 'failover', request)
+    await fixture.settle()
+    if (isDeleted) fixture.source.topics.delete('orders')
+    metadata.resolve()
+    await failover
+    equal(configs()['retention.ms'], expected)
+  }
+})
+
 // The values of a source that was slow to answer undid what a failover had set to keep what the topic holds.
 test('a mirror that stopped while the source was asked keeps its configs', async () => {
   const { fixture, source, configs } = await mirroring()
