@@ -126,6 +126,26 @@ test('an offset out of range is reported with what the leader has, and the sink 
   assert.deepEqual(sink.received, upTo(40, 30))
 })
 
+test('the offsets of an out-of-range error are dated by their request, not by the response', async t => {
+  const { kafka, source, clock, until } = await startBench(t)
+  kafka.addTopic('orders', [1])
+  kafka.latencyMs = 200
+  const startMs = clock.monotonicMs()
+  const sink = new FakeSink({ offset: 99 })
+  let receivedMs = 0
+  sink.decide = () => {
+    receivedMs = clock.monotonicMs()
+    return 'stop'
+  }
+  source.fetcher.start('orders', 0, sink)
+  await until(() => receivedMs > 0)
+  const [error] = sink.transientErrors
+  assert.equal(error?.kind, 'offset-out-of-range')
+  const { sentMs } = error
+  assert.ok(sentMs >= startMs + kafka.latencyMs, `${sentMs} precedes the response to the fetch`)
+  assert.ok(sentMs <= receivedMs - kafka.latencyMs, `${sentMs} is too close to ${receivedMs}`)
+})
+
 test('a sink that stays out of range is asked again with growing pauses', async t => {
   const { kafka, source, pass } = await startBench(t)
   kafka.addTopic('orders', [1])
