@@ -4,13 +4,15 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
-import { RETENTION_KEYS, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { keepsLess, RETENTION_KEYS, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { coded, type Warning, warned } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
+import type { SourceCluster } from '../../ports/index.ts'
 import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
+import type { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -42,30 +44,48 @@ export async function readSourceRetention(
     mirrors.length === 0
   )
     return
-  const names = mirrors.map(({ sourceTopic }) => sourceTopic)
-  try {
-    const read = await withDeadline(context.clock, ofLink.must(SOURCE_TIMEOUT_KEY), async signal => {
-      const [described, view] = await Promise.all([
-        source.describeTopicConfigs(names, signal, RETENTION_KEYS),
-        status.recent(),
-      ])
-      const all = mirrors.flatMap(mirror => {
-        if (mayHaveUnpublishedFence(view, mirror)) return []
-        const { topicId, sourceTopic: name, sourceTopicId } = mirror
-        const published = trueConfigs(view, { name, topicId: sourceTopicId })
-        const configs = withoutWriteFence(described.get(name) ?? new Map(), published)
-        const { values } = translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true)
-        return { mirror, values, isNew: described.has(name) && !context.topicConfigs.hasRead(topicId, values) }
-      })
-      // New values may be those of a topic that was deleted and created again.
-      const doubted = all.flatMap(({ mirror, isNew }) => (isNew ? mirror : []))
-      const same = new Set(doubted.length > 0 ? (await withSameSource(source, doubted, signal)).same : [])
-      return all.filter(({ mirror, isNew }) => !isNew || same.has(mirror))
+  const { topicConfigs, clock, logger } = context
+  const inTime = <T>(read: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> =>
+    withDeadline(clock, ofLink.must(SOURCE_TIMEOUT_KEY), read).catch(error => {
+      logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
+      return undefined
     })
-    for (const { mirror, values } of read) context.topicConfigs.readForStop(mirror.topicId, values)
-  } catch (error) {
-    context.logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
+  const doubted = new Map<MirrorRecord, ReadonlyMap<string, string>>()
+  for (const [mirror, values] of (await inTime(signal => describeRetention({ source, status }, mirrors, signal))) ?? [])
+    if (topicConfigs.hasRead(mirror.topicId, values)) topicConfigs.readForStop(mirror.topicId, values)
+    else doubted.set(mirror, values)
+  if (doubted.size === 0) return
+  // New values may be those of a topic that was deleted and created again.
+  const ids = await inTime(signal => withSameSource(source, [...doubted.keys()], signal))
+  const same = new Set(ids?.same)
+  const unread = new Set(ids?.errors.map(({ topic }) => topic))
+  for (const [mirror, values] of doubted) {
+    const { topicId, sourceTopic } = mirror
+    // A longer retention deletes nothing, so it applies even if the topic's id is unknown.
+    const longer = [...values].filter(([key, value]) => keepsLess(topicConfigs.of(topicId, key)?.value ?? '-1', value))
+    if (same.has(mirror)) topicConfigs.readForStop(topicId, values)
+    else if ((!ids || unread.has(sourceTopic)) && longer.length > 0) topicConfigs.readForStop(topicId, new Map(longer))
   }
+}
+
+/** Omits the mirrors whose source topic may have a write fence with unpublished true values. */
+async function describeRetention(
+  { source, status }: { readonly source: SourceCluster; readonly status: SourceStatus },
+  mirrors: readonly MirrorRecord[],
+  signal: AbortSignal,
+): Promise<[MirrorRecord, ReadonlyMap<string, string>][]> {
+  const names = mirrors.map(({ sourceTopic }) => sourceTopic)
+  const [described, view] = await Promise.all([
+    source.describeTopicConfigs(names, signal, RETENTION_KEYS),
+    status.recent(),
+  ])
+  return mirrors
+    .filter(mirror => !mayHaveUnpublishedFence(view, mirror))
+    .map(mirror => {
+      const { sourceTopic: name, sourceTopicId: topicId } = mirror
+      const configs = withoutWriteFence(described.get(name) ?? new Map(), trueConfigs(view, { name, topicId }))
+      return [mirror, translateTopicConfigs(configs, new Set(RETENTION_KEYS), () => true).values]
+    })
 }
 
 /** Must run before the fence is removed. Otherwise retention could delete data under the old limits first. */
