@@ -95,6 +95,43 @@ test('a failover takes a new retention only from a source topic whose id it coul
   }
 })
 
+for (const fault of ['denied', 'silent'])
+  test(`a failover keeps a longer retention, but no shorter one, if the request for the id is ${fault}`, async t => {
+    const { fixture, source, configs, round } = await mirroring()
+    t.after(() => fixture.engine.stop())
+    source.configs.set('retention.ms', { value: '1000', overridden: true })
+    await round()
+    const request = { selection: { names: ['orders'] }, validateOnly: false }
+    await fixture.engine.alterMirrors('west', 'pause', request)
+    source.configs.set('retention.ms', { value: '999000000000', overridden: true })
+    source.configs.set('retention.bytes', { value: '1', overridden: true })
+    if (fault === 'denied') fixture.source.unreadable.add('orders')
+    else fixture.source.metadataSilence = new Promise(() => {})
+    const failover = fixture.engine.alterMirrors('west', 'failover', request)
+    for (let count = 0; count < 3; count++) await round()
+    await failover
+    deepEqual(configs(), { 'segment.bytes': '1000', 'retention.ms': '999000000000' })
+  })
+
+test('a changed source topic whose id cannot be read is reported, and the other mirrors are synced', async t => {
+  const { fixture, source, configs, round, task } = await mirroring()
+  t.after(() => fixture.engine.stop())
+  const refunds = fixture.source.addTopic('refunds', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('refunds'))
+  source.configs.set('retention.ms', { value: '1000', overridden: true })
+  await round()
+  fixture.source.unreadable.add('refunds')
+  refunds.configs.set('retention.ms', { value: '2000', overridden: true })
+  Object.assign(fixture.cluster.topicNamed('orders') ?? {}, { configs: new Map([['retention.ms', '5']]) })
+  await round()
+  equal(configs()['retention.ms'], '1000')
+  equal(fixture.cluster.topicNamed('refunds')?.configs.get('retention.ms'), undefined)
+  deepEqual(
+    task()?.errors.map(({ topic }) => topic),
+    ['refunds'],
+  )
+})
+
 // The values of a source that was slow to answer undid what a failover had set to keep what the topic holds.
 test('a mirror that stopped while the source was asked keeps its configs', async () => {
   const { fixture, source, configs } = await mirroring()

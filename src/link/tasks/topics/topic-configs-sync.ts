@@ -96,8 +96,13 @@ async function withConfirmedConfigs(
     return configs && texts.get(configs)
   }
   const changed = mirrors.filter(record => bySource.has(record.sourceTopic) && textOf(record) !== confirmed.get(record))
-  if (changed.length === 0) return { mirrors: [...mirrors], errors: [] }
-  const { same, errors } = await withSameSource(source, changed, signal)
+  const [first] = changed
+  if (!first) return { mirrors: [...mirrors], errors: [] }
+  const { same, errors } = await withSameSource(source, changed, signal).catch(error => {
+    signal.throwIfAborted()
+    // It rejects only if all of these mirrors have the same source topic.
+    return { same: [], errors: [taskErrorOf(error, { topic: first.sourceTopic })] }
+  })
   for (const record of same) confirmed.set(record, textOf(record) ?? '')
   return { mirrors: mirrors.filter(record => textOf(record) === confirmed.get(record)), errors }
 }
