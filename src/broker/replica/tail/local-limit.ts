@@ -12,11 +12,13 @@ import { PartitionUnavailable } from '../partition-unavailable.ts'
 import { dropSegments } from '../remove-records.ts'
 import { inSyncBrokers, type TailedReplica, type TailPeers } from './tailed-replica.ts'
 
+type WaitingLog = Pick<TailedReplica, 'log'> & { readonly identity: { readonly topic: string; readonly index: number } }
+
 export interface LocalLimitOptions extends Pick<TailPeers, 'bytesMax' | 'kindOf'> {
   readonly brokerId: number
   readonly hosted: Iterable<TailedReplica>
   /** The logs that have no replica until the node has compared them with its followers. They cannot drop segments. */
-  readonly waiting: () => readonly (Pick<TailedReplica, 'log'> & { readonly identity: { readonly topic: string } })[]
+  readonly waiting: () => readonly WaitingLog[]
   readonly image: () => MetadataImage
   readonly storageFailed: (replica: TailedReplica, error: unknown) => void
   readonly clock: Clock
@@ -46,6 +48,9 @@ const FULL_MS = 15_000
 /** An empty log gives up no copy, so one broker is enough for it. Otherwise it would fill the node with history. */
 const copiesToSkip = ({ log }: TailedReplica): number | undefined => (log.sizeBytes === 0 ? 1 : undefined)
 
+const waitingText = ({ identity: { topic, index } }: WaitingLog): string =>
+  `${topic}-${index} is unverified after a restart. Bring back the brokers that have its other replicas`
+
 type Leader = TailedReplica & { readonly commitBlocker: string | undefined }
 
 export class LocalLimit {
@@ -71,9 +76,12 @@ export class LocalLimit {
   }
 
   get #waitingBytes(): number {
+    return this.#waiting().reduce((sum, { log }) => sum + log.sizeBytes, 0)
+  }
+
+  #waiting(): WaitingLog[] {
     const { waiting, kindOf } = this.#options
-    const mirrors = waiting().filter(({ identity }) => kindOf(identity.topic).endsWith('mirror'))
-    return mirrors.reduce((sum, { log }) => sum + log.sizeBytes, 0)
+    return waiting().filter(({ identity, log }) => log.sizeBytes > 0 && kindOf(identity.topic).endsWith('mirror'))
   }
 
   /** The next sweep corrects the sum if the log does not count, or has counted before. */
@@ -241,10 +249,10 @@ export class LocalLimit {
 
   /** Of the largest log that lacks brokers. Such logs can take the room of all others. */
   #blockerOfAny(): string | undefined {
-    const largestFirst = this.#limited().sort((a, b) => b.log.sizeBytes - a.log.sizeBytes)
+    const largestFirst = [...this.#limited(), ...this.#waiting()].sort((a, b) => b.log.sizeBytes - a.log.sizeBytes)
     return largestFirst
       .values()
-      .map(replica => this.#dropBlocker(replica))
+      .map(each => ('assignment' in each ? this.#dropBlocker(each) : waitingText(each)))
       .find(Boolean)
   }
 
