@@ -22,7 +22,12 @@ const HEALTHY = {
 }
 type Changes = Partial<Record<keyof typeof HEALTHY, object>>
 
-async function drillWith(changes: Changes, methods: object = {}, accepted: string[] = []): Promise<DrillReport> {
+async function drillWith(
+  changes: Changes,
+  methods: object = {},
+  accepted: string[] = [],
+  signal = new AbortController().signal,
+): Promise<DrillReport> {
   const of = (part: keyof typeof HEALTHY): object => ({ ...HEALTHY[part], ...changes[part] })
   const topics = [{ mirror_topic_name: 'orders', error_message: null, partitions: [of('partition')] }]
   const admin = {
@@ -40,7 +45,6 @@ async function drillWith(changes: Changes, methods: object = {}, accepted: strin
     cancelVerification: async () => {},
     ...methods,
   } as unknown as AdminClient
-  const { signal } = new AbortController()
   const request = { link: 'west', sample: 10, timeoutMs: 60_000, accepted: new Set(accepted), progress: () => {} }
   return (await runDrill({ ...request, admin, signal })).report
 }
@@ -137,6 +141,12 @@ test('a partition that has just moved to another node gets time to catch up, and
     drillWith({ link, mirror: catchingUp }),
   ])
   deepEqual(reports.map(unpassed), ['', '', 'mirrors FAILED'])
+})
+
+test('an interruption during the wait for a new leader keeps the checks that have run', async () => {
+  const changes = { link: { link_error: 'NO_ERROR' }, mirror: reason('NOT_CAUGHT_UP', 'DEGRADED') }
+  const report = await drillWith(changes, {}, [], AbortSignal.abort())
+  equal(unpassed(report), 'mirrors FAILED, records UNKNOWN, comparison UNKNOWN')
 })
 
 test('a request that fails makes its checks unknown', async () => {

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { AdminClient } from '../../../admin/admin-client.ts'
 import { linkPath, mirrorsPath } from '../../../admin/resource-paths.ts'
 import { mapBounded } from '../../../core/async/bounded-work.ts'
+import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'
@@ -153,18 +154,32 @@ async function examine(request: DrillRequest): Promise<{ facts: Facts; outcomes:
   return { facts: { ...facts, cost: dryRun.cost, canary: times }, outcomes: { ...outcomes, ...ofCanary } }
 }
 
-/** Reads the link and its running mirrors. A partition that has just moved to another node gets time to catch up. */
-async function readSettled(request: DrillRequest): Promise<{ link: LinkData; mirrors: MirrorData[] }> {
-  const { admin, link: name, signal } = request
+/** Resolves to the last result, also after an interruption. */
+async function readAgainWhile<T>(
+  signal: AbortSignal,
+  read: () => Promise<T>,
+  mayChange: (result: T) => MaybePromise<boolean>,
+): Promise<T> {
   for (let attempt = 1; ; attempt++) {
-    const link = await admin.describeLink(name, { includeTasks: true })
-    const mirrors = (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED')
-    const maySettle =
-      link.link_error === 'NO_ERROR' &&
-      [link, ...mirrors].some(({ health_reasons: all }) => all?.some(({ code }) => OF_NEW_LEADER.includes(code)))
-    if (!maySettle || attempt === ATTEMPTS_MAX) return { link, mirrors }
-    await delay(RETRY_MS, undefined, { signal })
+    const result = await read()
+    if (attempt === ATTEMPTS_MAX || !(await mayChange(result))) return result
+    await delay(RETRY_MS, undefined, { signal }).catch(() => {})
+    if (signal.aborted) return result
   }
+}
+
+/** Reads the link and its running mirrors. A partition that has just moved to another node gets time to catch up. */
+function readSettled({ admin, link: name, signal }: DrillRequest): Promise<{ link: LinkData; mirrors: MirrorData[] }> {
+  return readAgainWhile(
+    signal,
+    async () => ({
+      link: await admin.describeLink(name, { includeTasks: true }),
+      mirrors: (await admin.listMirrors(name)).filter(({ mirror_status: status }) => status !== 'STOPPED'),
+    }),
+    ({ link, mirrors }) =>
+      link.link_error === 'NO_ERROR' &&
+      [link, ...mirrors].some(({ health_reasons: all }) => all?.some(({ code }) => OF_NEW_LEADER.includes(code))),
+  )
 }
 
 /** A lag is unknown for a moment whenever a partition moves to another node, which is no fault. */
@@ -172,13 +187,13 @@ const isMoving = (row: AlterRow): boolean =>
   row.health_reasons?.some(({ code }) => code === 'LAG_UNKNOWN') ||
   (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null))
 
-async function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
+function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
   const request = { query: { validate_only: true, drill: true }, body: { mirror_topic_name_pattern: '.*' } }
-  for (let attempt = 1; ; attempt++) {
-    const { data } = await admin.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link)}:failover`, request)
-    if (!data.some(isMoving) || error !== 'NO_ERROR' || attempt === ATTEMPTS_MAX) return data
-    await delay(RETRY_MS, undefined, { signal })
-  }
+  return readAgainWhile(
+    signal,
+    async () => (await admin.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link)}:failover`, request)).data,
+    rows => rows.some(isMoving) && error === 'NO_ERROR',
+  )
 }
 
 /** Runs the canary, if there is one, and the clean-up. Never rejects. */
@@ -197,21 +212,21 @@ async function rehearse(request: DrillRequest, link: LinkData, mirrors: readonly
 }
 
 /** A topic that was just created must not fail the drill, so the link gets a moment to mirror it. */
-export async function sourceTopicsOf({
+export function sourceTopicsOf({
   admin,
   link,
   signal,
 }: Pick<DrillRequest, 'admin' | 'link' | 'signal'>): Promise<SourceTopicData[]> {
-  for (let attempt = 1; ; attempt++) {
-    const all = await admin.listSourceTopics(link)
-    if (attempt === ATTEMPTS_MAX || all.every(({ reason }) => reason !== 'PENDING')) return all
-    const isStarted = await admin.rest.post(`${linkPath(link)}/tasks/AutoCreateMirror:run`).then(
+  const startAutoCreate = (): Promise<boolean> =>
+    admin.rest.post(`${linkPath(link)}/tasks/AutoCreateMirror:run`).then(
       () => true,
       () => false,
     )
-    if (!isStarted) return all
-    await delay(RETRY_MS, undefined, { signal })
-  }
+  return readAgainWhile(
+    signal,
+    () => admin.listSourceTopics(link),
+    all => all.some(({ reason }) => reason === 'PENDING') && startAutoCreate(),
+  )
 }
 
 async function checkTopics(request: DrillRequest): Promise<Outcome> {
