@@ -81,7 +81,7 @@ export class SwarmWave {
     return this.runs.filter(run => !run.isDeleted)
   }
 
-  /** A stop then needs the operator's consent, and `verify` reports them. */
+  /** A failover then needs the operator's consent, and `verify` reports them. */
   get #hasFillerTombstones(): boolean {
     return this.#plan.site.nodes.some(properties => 'lockstep.client.gap.tombstones.enable' in properties)
   }
@@ -293,6 +293,12 @@ export class SwarmWave {
   async #promote(runs: readonly MirrorRun[]): Promise<void> {
     for (const run of runs) run.stop = 'promote'
     await this.#failOver(await this.#alter('promote', runs))
+    if (!this.#hasFillerTombstones) return
+    // A promote waits for the compaction of filler tombstones, which never reaches those in the active segment.
+    const isHeldUp = (mirror?: MirrorData) => /can read filler tombstones below/.test(mirror?.reason ?? '')
+    await this.#awaitMirrors(runs, 'stop', mirror => mirror.mirror_status === 'STOPPED' || isHeldUp(mirror))
+    const mirrors = await this.#mirrors()
+    await this.#failOver(runs.filter(run => isHeldUp(mirrors.get(run))))
   }
 
   async #setPaused(runs: readonly MirrorRun[], isPaused: (run: MirrorRun) => boolean): Promise<void> {
@@ -319,7 +325,7 @@ export class SwarmWave {
         const rows = await this.#link(link).tryAlter(
           action,
           left.map(({ history }) => history.mirror),
-          this.#hasFillerTombstones && /promote|failover/.test(action) ? { accept_fillers: true } : {},
+          this.#hasFillerTombstones && action === 'failover' ? { accept_fillers: true } : {},
         )
         const errorOf = ({ history }: MirrorRun) =>
           rows.find(row => row.mirror_topic_name === history.mirror)?.error_message ?? ''
