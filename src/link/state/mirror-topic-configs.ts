@@ -153,9 +153,9 @@ export class MirrorTopicConfigs {
     this.#readForStop.delete(topicId)
   }
 
-  /** Keeps a source topic's present configs for `retentionOverrides`. It changes nothing at the mirror. */
+  /** Keeps a source topic's present configs for `retentionOverrides`, and the earlier value of any other key. */
   readForStop(topicId: Uuid, values: ReadonlyMap<string, string>): void {
-    this.#readForStop.set(topicId, values)
+    this.#readForStop.set(topicId, new Map([...(this.#readForStop.get(topicId) ?? []), ...values]))
   }
 
   /** True if these are the source's last known values. */

@@ -45,27 +45,30 @@ export async function readSourceRetention(
   )
     return
   const { topicConfigs, clock, logger } = context
-  const inTime = <T>(read: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> =>
-    withDeadline(clock, ofLink.must(SOURCE_TIMEOUT_KEY), read).catch(error => {
-      logger.info('a failover relies on the last synced retention', { error: messageOf(error) })
-      return undefined
-    })
-  const doubted = new Map<MirrorRecord, ReadonlyMap<string, string>>()
-  for (const [mirror, values] of (await inTime(signal => describeRetention({ source, status }, mirrors, signal))) ?? [])
-    if (topicConfigs.hasRead(mirror.topicId, values)) topicConfigs.readForStop(mirror.topicId, values)
-    else doubted.set(mirror, values)
-  if (doubted.size === 0) return
-  // New values may be those of a topic that was deleted and created again.
-  const ids = await inTime(signal => withSameSource(source, [...doubted.keys()], signal))
-  const same = new Set(ids?.same)
-  const unread = new Set(ids?.errors.map(({ topic }) => topic))
-  for (const [mirror, values] of doubted) {
-    const { topicId, sourceTopic } = mirror
-    // A longer retention deletes nothing, so it applies even if the topic's id is unknown.
-    const longer = [...values].filter(([key, value]) => keepsLess(topicConfigs.of(topicId, key)?.value ?? '-1', value))
-    if (same.has(mirror)) topicConfigs.readForStop(topicId, values)
-    else if ((!ids || unread.has(sourceTopic)) && longer.length > 0) topicConfigs.readForStop(topicId, new Map(longer))
-  }
+  await withDeadline(clock, ofLink.must(SOURCE_TIMEOUT_KEY), async signal => {
+    // Configs are described by name, so new values may be those of a topic that was deleted and created again. A longer
+    // retention deletes nothing and applies at once. A shorter one applies only if the topic still has its id.
+    const doubted = new Map<MirrorRecord, ReadonlyMap<string, string>>()
+    for (const [mirror, values] of await describeRetention({ source, status }, mirrors, signal)) {
+      const safe = topicConfigs.hasRead(mirror.topicId, values) ? values : keepingAsMuch(topicConfigs, mirror, values)
+      topicConfigs.readForStop(mirror.topicId, safe)
+      if (safe.size < values.size) doubted.set(mirror, values)
+    }
+    if (doubted.size === 0) return
+    const same = new Set((await withSameSource(source, [...doubted.keys()], signal)).same)
+    for (const [mirror, values] of doubted) if (same.has(mirror)) topicConfigs.readForStop(mirror.topicId, values)
+  }).catch(error => logger.info('a failover relies on the last synced retention', { error: messageOf(error) }))
+}
+
+/** The values that keep at least as much as the topic would if its mirror stopped now. */
+function keepingAsMuch(
+  topicConfigs: Context['topicConfigs'],
+  mirror: MirrorRecord,
+  values: ReadonlyMap<string, string>,
+): Map<string, string> {
+  const overrides = topicConfigs.retentionOverrides(mirror)
+  const afterStop = (key: string): string => overrides.get(key) ?? topicConfigs.of(mirror.topicId, key)?.value ?? '-1'
+  return new Map([...values].filter(([key, value]) => !keepsLess(value, afterStop(key))))
 }
 
 /** Omits the mirrors whose source topic may have a write fence with unpublished true values. */

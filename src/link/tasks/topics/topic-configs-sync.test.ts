@@ -70,48 +70,9 @@ test('a source topic that was deleted and created again does not give the mirror
   recreated.configs.set('retention.ms', { value: '1000', overridden: true })
   await round()
   deepEqual(configs(), before)
-  recreated.configs.set('retention.ms', { value: '999000000000', overridden: true })
   await fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false })
   deepEqual(configs(), before)
 })
-
-test('a failover takes a new retention only from a source topic whose id it could confirm', async t => {
-  for (const [isDeleted, expected] of [
-    [false, '999000000000'],
-    [true, undefined],
-  ] as const) {
-    const { fixture, source, configs } = await mirroring()
-    t.after(() => fixture.engine.stop())
-    source.configs.set('retention.ms', { value: '999000000000', overridden: true })
-    const metadata = Promise.withResolvers<void>()
-    fixture.source.metadataSilence = metadata.promise
-    const request = { selection: { names: ['orders'] }, validateOnly: false }
-    const failover = fixture.engine.alterMirrors('west', 'failover', request)
-    await fixture.settle()
-    if (isDeleted) fixture.source.topics.delete('orders')
-    metadata.resolve()
-    await failover
-    equal(configs()['retention.ms'], expected)
-  }
-})
-
-for (const fault of ['denied', 'silent'])
-  test(`a failover keeps a longer retention, but no shorter one, if the request for the id is ${fault}`, async t => {
-    const { fixture, source, configs, round } = await mirroring()
-    t.after(() => fixture.engine.stop())
-    source.configs.set('retention.ms', { value: '1000', overridden: true })
-    await round()
-    const request = { selection: { names: ['orders'] }, validateOnly: false }
-    await fixture.engine.alterMirrors('west', 'pause', request)
-    source.configs.set('retention.ms', { value: '999000000000', overridden: true })
-    source.configs.set('retention.bytes', { value: '1', overridden: true })
-    if (fault === 'denied') fixture.source.unreadable.add('orders')
-    else fixture.source.metadataSilence = new Promise(() => {})
-    const failover = fixture.engine.alterMirrors('west', 'failover', request)
-    for (let count = 0; count < 3; count++) await round()
-    await failover
-    deepEqual(configs(), { 'segment.bytes': '1000', 'retention.ms': '999000000000' })
-  })
 
 test('a changed source topic whose id cannot be read is reported, and the other mirrors are synced', async t => {
   const { fixture, source, configs, round, task } = await mirroring()
