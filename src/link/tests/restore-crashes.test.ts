@@ -88,14 +88,15 @@ async function step(fixture: PeerFixture, random: Random, acknowledged: bigint[]
 }
 
 /** Producer ids of everything that is in a log, or was exported from one. */
-function found({ cluster, exported }: PeerCluster): bigint[] {
+function found({ cluster, exports }: PeerCluster): bigint[] {
   const logs = cluster.topicNamed('orders')?.logs ?? []
-  const batches = [...logs.flatMap(log => log.batches.map(({ bytes }) => bytes)), ...exported.values()]
+  const batches = [...logs.flatMap(log => log.batches), ...exports].map(({ bytes }) => bytes)
   return batches.flatMap(bytes => [...batchesIn(bytes)].map(({ producerId }) => producerId))
 }
 
 test('sweep: after any history of failovers, restores and crashes both are made the same, and nothing acknowledged is lost silently', async () => {
-  for (const seed of chosenSeeds(8)) {
+  // The last seed exports twice from the same offset.
+  for (const seed of [...chosenSeeds(8), 169_857_417]) {
     const fixture = await mirrored()
     const { east, west } = fixture
     const acknowledged: bigint[] = []
