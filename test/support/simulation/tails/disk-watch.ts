@@ -98,8 +98,10 @@ export class DiskWatch {
     if (log.failure || !log.tail.isPartial) return
     const oldestMs = this.#site.time.nowMs() - RETRIED_MS
     // The leader's retention can delete a recent batch after the fetch response that gave this log its start offset.
-    const ofLeader = this.#site.cluster.replica(replica.assignment.leader, mirror.index)?.log.logStartOffset ?? 0
-    const startOffset = Math.max(log.logStartOffset, ofLeader)
+    // A leader that has restarted can report an earlier start offset than the brokers, which have its dropped records.
+    const startOf = (id: number) => this.#site.cluster.replica(id, mirror.index)?.log.logStartOffset ?? 0
+    const ofBrokers = Math.min(...this.#site.brokers.map(startOf))
+    const startOffset = Math.max(log.logStartOffset, startOf(replica.assignment.leader), ofBrokers)
     const recent = mirror
       .batchesOf(replica)
       .find(({ baseOffset, timestamps }) => baseOffset >= startOffset && Math.max(...timestamps) >= oldestMs)
