@@ -2,6 +2,7 @@
  * The four codecs of record batches, with a bound on what they may produce. Called by the builder and the record
  * decoder.
  */
+import { setFlagsFromString } from 'node:v8'
 import { constants, gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { BatchError } from '../batch-error.ts'
 import type { Compression } from '../batch-header.ts'
@@ -31,12 +32,26 @@ const codecs: Record<Codec, CodecFunctions> = {
   },
 }
 
+let sweepsConcurrently = true
+
+/**
+ * The Snappy and LZ4 libraries return external buffers. Node.js 24 releases those when a thread ends, and crashes the
+ * whole process if V8's background sweeper frees one at the same time (`CallbackInfo::Clean` in node_buffer.cc).
+ */
+function codecOf(compression: Codec): CodecFunctions {
+  if (sweepsConcurrently && (compression === 'snappy' || compression === 'lz4')) {
+    setFlagsFromString('--no-concurrent-array-buffer-sweeping')
+    sweepsConcurrently = false
+  }
+  return codecs[compression]
+}
+
 /**
  * Compresses the record section of a batch in the form that Kafka's Java reader accepts. gzip (-1 = its default) and
  * zstd have levels.
  */
 export const compress = (compression: Codec, bytes: Buffer, level?: number): Buffer =>
-  codecs[compression].compress(bytes, level)
+  codecOf(compression).compress(bytes, level)
 
 /** A table that fits the processor's first cache, at the cost of about 2% in size. */
 const QUICK_ZSTD = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_hashLog]: 12 }
@@ -52,7 +67,7 @@ export function compressQuickly(compression: Codec, bytes: Buffer): Buffer {
  * Decompresses a record section to at most `bytesMax` bytes. Throws BatchError 'too-large' or 'decompression-failed'.
  */
 export const decompress = (compression: Codec, bytes: Buffer, bytesMax: number): Buffer =>
-  codecs[compression].decompress(bytes, bytesMax)
+  codecOf(compression).decompress(bytes, bytesMax)
 
 /** Early releases of Node 24 stop after the first frame. */
 const readsManyZstdFrames = (): boolean =>
