@@ -25,7 +25,7 @@ async function restartWith(fixture: EngineFixture, change: (record: MirrorRecord
 }
 
 /** Producer 4 has written through partitions 0 and 1 of three. `convertedMs` is the time of an earlier restore. */
-async function failedOver(configs: Record<string, string> = {}, convertedMs?: number) {
+async function forwarding(configs: Record<string, string> = {}, convertedMs?: number) {
   const fixture = new EngineFixture({ canTruncate: true })
   fixture.cluster.fence.override(new Map([['max.message.bytes', '78']]))
   await fixture.start()
@@ -39,11 +39,10 @@ async function failedOver(configs: Record<string, string> = {}, convertedMs?: nu
   const key = forwardingKeyOf({ topicId: topic.topicId, ...(convertedMs !== undefined && { convertedMs }) })
   for (const source of partitions.slice(0, 2)) source.append(batch(forwardedProducerId(key, 4n) ?? -1n, 0, 0))
   await fixture.mirrorAll()
-  const selection = { names: ['orders'] }
-  const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: false })
   return {
     fixture,
-    row,
+    failOver: () =>
+      fixture.engine.alterMirrors('west', 'failover', { selection: { names: ['orders'] }, validateOnly: false }),
     topic,
     kept: () => fixture.cluster.fence.kept.get(topic.topicId),
     isOpen: () => fixture.engine.forwarding.keyInRetryWindow(topic.topicId) !== undefined,
@@ -59,6 +58,34 @@ async function failedOver(configs: Record<string, string> = {}, convertedMs?: nu
     },
   }
 }
+
+async function failedOver(...options: Parameters<typeof forwarding>) {
+  const mirror = await forwarding(...options)
+  const [row] = await mirror.failOver()
+  return { ...mirror, row }
+}
+
+test('a repeated stop leaves the partitions on the nodes if its first attempt is committed meanwhile', async t => {
+  const { fixture, failOver, wait } = await forwarding({ 'mirror.keep.retention.on.failover': 'true' })
+  t.after(() => fixture.engine.stop())
+  const { cluster } = fixture
+  const kept = new Set<string>()
+  cluster.fence.onKept = (_, partitions) => kept.add(partitions.join())
+  fixture.process.onEffect = name => {
+    if (name !== 'hand over') return
+    fixture.process.onEffect = undefined
+    cluster.areAppendsInDoubt = true
+    // The second attempt reads the topic's retention again.
+    cluster.onConfigRefresh = async () => {
+      cluster.onConfigRefresh = undefined
+      cluster.areAppendsInDoubt = false
+      await fixture.engine.createLink(linkRequest('other'), { validateOnly: false, validateLink: true })
+    }
+  }
+  await failOver()
+  await wait(30)
+  deepEqual([fixture.engine.describeMirror('west', 'orders').status, ...kept], ['STOPPED', '0,1'])
+})
 
 test('each partition stays on the nodes until its producers have written five batches', async () => {
   const { fixture, row, kept, isOpen, write, wait } = await failedOver()

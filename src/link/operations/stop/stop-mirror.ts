@@ -63,6 +63,9 @@ export async function stopMirror(
   const id = { ...mirror, topicId: context.changes.current(mirror).topicId }
   const { topicId } = id
   if (context.changes.current(id).stopping?.handOver) await withdrawLostHandOver(context, id)
+  // An earlier attempt's record of STOPPED can still be committed after its append has failed.
+  const isStopped = (): boolean => context.changes.current(id).state === 'STOPPED'
+  if (isStopped()) return context.changes.current(id)
   const begun = context.changes.current(id).stopping
   // Never repeat the preparation once the handover is recorded: clients may have written to the log since.
   const handOver = begun?.handOver ?? (await prepareHandOver(context, id, phase, observe))
@@ -75,6 +78,7 @@ export async function stopMirror(
   const keptPartitions = await partitionsToKeep(context, context.changes.current(id))
 
   await phase.begin('release')
+  if (isStopped()) return context.changes.current(id)
   const { trueConfigs: configs, stopping, stopPoints, reversal } = context.changes.current(id)
   const action = stopping?.action ?? 'failover'
   const { plan, endOffsets } = handOver
