@@ -75,6 +75,16 @@ export class Faults {
   }
 
   /** Half of the kills hit one of the next disk operations, such as a step of a drop. */
+  /**
+   * A leader that has restarted cannot know that the additional records of a node which returns later are uncommitted.
+   * It refuses that node, and asks the operator to replace its replica.
+   */
+  async replaceRefusedNodes(): Promise<void> {
+    const problems = NODES.flatMap(id => this.#site.cluster.replicas(id)?.problems() ?? []).join()
+    for (const id of NODES)
+      if (problems.includes(`broker ${id} returned with records`)) await this.#kill(id, 'its disk')
+  }
+
   async #killSoon(id: number): Promise<void> {
     const site = this.#site
     if (this.#doomed.has(id)) return

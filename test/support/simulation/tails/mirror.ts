@@ -50,9 +50,18 @@ export class Mirror {
   /** What the replica must have up to its log end, including the batches below its log start offset. */
   batchesOf({ log }: Replica): Batch[] {
     const { logStartOffset, logEndOffset } = log
-    const isEmpty = logStartOffset === logEndOffset
-    const all = isEmpty ? this.source.batches : historyOf(this.#lastByEpoch.get(log.epochAt(logEndOffset - 1) ?? -1))
+    const epoch = logStartOffset === logEndOffset ? undefined : log.epochAt(logEndOffset - 1)
+    const all = epoch === undefined ? this.#historyUpTo(logEndOffset) : historyOf(this.#lastByEpoch.get(epoch))
     return all.filter(({ lastOffset }) => lastOffset < logEndOffset)
+  }
+
+  /**
+   * For a log that retention has emptied, perhaps of batches that the source has replaced. It has no epochs, also if a
+   * crash has moved its start offset back.
+   */
+  #historyUpTo(endOffset: number): readonly Batch[] {
+    const newestFirst = [...this.#lastByEpoch.values()].reverse().map(historyOf)
+    return newestFirst.find(all => all.some(({ lastOffset }) => lastOffset === endOffset - 1)) ?? this.source.batches
   }
 
   /** True if the batch's transaction has ended like this in any leader epoch, also before a truncation. */

@@ -65,6 +65,7 @@ class History {
     await this.#faults.endRetention()
     site.note('the faults have ended')
     await site.pass(QUIET_MS)
+    await this.#faults.replaceRefusedNodes()
     await this.#settle()
     await this.#checkReplicas()
     site.isOver = true
