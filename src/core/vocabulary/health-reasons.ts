@@ -280,7 +280,9 @@ const rows = {
     level: 'DEGRADED',
     words: 'with records that were deleted early',
     cause: "The mirror lacks records that the source has, and that are within the mirror's own retention.",
-    remedy: 'If applications need them, delete the mirror and create it again. The reason ends when they expire.',
+    remedy:
+      'Delete the mirror and create it again, or accept the loss with `lockstep mirror resume --accept-missing-records`. ' +
+      'The reason also ends when the records expire.',
     appliesTo: 'unstopped',
     hasOwnCheck: true,
     isAdvisory: true,

@@ -109,7 +109,7 @@ function missingRecords(missing: readonly MissingRange[], retention: OwnRetentio
   }
   const message =
     `${fact} that are within the mirror's retention.ms${retention.retentionBytes < 0 ? '' : ' and retention.bytes'}. Either that retention was shorter before, or they were ` +
-    'deleted at the destination. If applications need them, delete the mirror and create it again'
+    `deleted at the destination. ${MISSING_RECORDS_REMEDY}`
   return [{ code: 'RECORDS_DELETED_EARLY', message, partitions }]
 }
 

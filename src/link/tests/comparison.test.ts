@@ -144,6 +144,19 @@ test("a mirror's own retention explains only the records that have expired", asy
   match((await act('promote', false))?.errorMessage ?? '', /group billing: The group would skip offsets 1 to 1/)
 })
 
+test('the operator can accept records that were deleted early, as the reason says', async t => {
+  const batches = (nowMs: number) => [0, 1].map(offset => datedBatch(offset, nowMs))
+  const { fixture, topic, log, codes, verify } = await mirroring(t, OWN_RETENTION, batches)
+  fixture.cluster.alterConfigs(topic.topicId, new Map([['retention.ms', String(HOUR_MS)]]))
+  log.logStartOffset = 1
+  deepEqual(await codes(), ['RECORDS_DELETED_EARLY'])
+  match(fixture.engine.describeMirror('west', 'orders').health.reasons[0]?.message ?? '', /--accept-missing-records/)
+  const request = { selection: { names: ['orders'] }, validateOnly: false, acceptMissingRecords: true }
+  await fixture.engine.alterMirrors('west', 'resume', request)
+  deepEqual(await codes(), [])
+  equal((await verify()).outcome, 'EQUAL')
+})
+
 test('retention.bytes explains a deletion only if the log can have reached that size', async t => {
   const batches = (nowMs: number) => [0, 1, 2, 3].map(offset => datedBatch(offset, nowMs))
   const { fixture, topic, log, codes } = await mirroring(t, OWN_RETENTION, batches)

@@ -35,6 +35,14 @@ const REMEDIES: readonly (readonly [RegExp, Remedy])[] = [
   [/Start or replace it|Start a node|Restart the node|Node \d+ is FENCED/i, ({ standby }) => standby.startNodes()],
   [/Renew the credentials in the node's files/, company => updateFile(company, 'standby')],
   [/link's address and credentials|authentication/i, company => updateFile(company, 'primary')],
+  // A failover can come before the mirror has followed a purge, which the returned cluster then has alone.
+  [
+    /starts at offset \d+, but the source has.*--accept-missing-records/,
+    async ({ standby }, { topics }) => {
+      for (const topic of topics.filter(each => standby.purgedTopics.has(each)))
+        await standby.attempt(`mirror resume ${topic} --link ${LINK} --accept-missing-records`)
+    },
+  ],
   [
     /delete the mirror/i,
     async ({ standby, applications }, { topics }) => {

@@ -76,6 +76,7 @@ export class Region {
   readonly nodes = new Map<string, RunningProcess>()
   /** Records were deleted here since the last failback. */
   wasPurged = false
+  readonly purgedTopics = new Set<string>()
   readonly #premises: Premises
   #passwords = 0
 
