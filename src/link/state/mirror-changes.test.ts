@@ -1,12 +1,12 @@
 /** Recovery points compare serials, so those must grow in the order in which topics durably become mirrors. */
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../../core/async/clock.ts'
 import { sampleMirror } from '../fakes/sample-records.ts'
 import type { StateLog, StateRecord } from '../ports/index.ts'
 import { DesiredState } from './desired-state.ts'
 import { MirrorChanges } from './mirror-changes.ts'
-import { decodeStateRecord } from './records/record-codec.ts'
+import { decodeStateRecord, mirrorStateRecord } from './records/record-codec.ts'
 import { StateJournal } from './state-journal.ts'
 
 function coordinatorOf(desired: DesiredState): MirrorChanges {
@@ -38,4 +38,25 @@ test('a writable topic gets a new serial when it becomes a mirror, and a mirror 
   deepEqual(serialsOf(desired), [1, 2])
   await changes.transition(writable, { event: 'caughtUp', reason: 'the other side is writable' })
   deepEqual(serialsOf(desired), [3, 2])
+})
+
+test("a change that follows the removal of its link into the journal does not bring the mirror's record back", async () => {
+  const desired = new DesiredState()
+  let replayed = Promise.resolve()
+  const append = async (records: readonly StateRecord[]) => {
+    await replayed
+    for (const record of records) desired.apply(decodeStateRecord(record))
+  }
+  const journal = new StateJournal({ append } as StateLog)
+  const changes = new MirrorChanges({ desired, journal, clock: systemClock })
+  const mirror = sampleMirror({ state: 'STOPPED' })
+  await changes.create(mirror, [])
+  replayed = new Promise(resolve => setImmediate(resolve))
+  const removed = journal.appendRemoval(mirror.linkId, [{ ...mirrorStateRecord(mirror), value: null }])
+  await rejects(
+    changes.update(mirror, now => ({ ...now, stateTimeMs: 1 })),
+    { code: 'LINK_NOT_FOUND' },
+  )
+  await removed
+  deepEqual([...desired.mirrors()], [])
 })

@@ -1,6 +1,9 @@
 /** Group commit for the state log: the records of concurrent callers share one durable append. */
+import type { Uuid } from '../../core/uuid.ts'
+import { linkError } from '../api/errors.ts'
 import { NotLinkCoordinator, type ProposalRefusal, type StateLog, type StateRecord } from '../ports/index.ts'
 import { coordinatorStateRecord } from './records/record-codec.ts'
+import { decodeStateKey } from './records/state-key.ts'
 
 /** Bounds one append. The records of a single caller are never split. */
 const APPEND_BYTES_MAX = 1024 * 1024
@@ -19,6 +22,7 @@ export class StateJournal {
   #uncertain = false
   /** The last term in which a no-op succeeded. Before that, the replayed state may be outdated. */
   #takenTerm: number | undefined
+  readonly #removing = new Set<Uuid>()
   #waiting: Waiting[] = []
   #running: Promise<void> | undefined
   /** Resolves when the last append of a proposal has ended. */
@@ -56,7 +60,20 @@ export class StateJournal {
     if (records.length === 0) return Promise.resolve()
     if (this.isCoordinator && this.#log.leadership?.term !== this.#takenTerm)
       return Promise.reject(new NotLinkCoordinator('this node has not taken over the state topic yet'))
+    for (const link of this.#removing)
+      if (records.some(({ key, value }) => value !== null && decodeStateKey(key).scope === link))
+        return Promise.reject(linkError('LINK_NOT_FOUND', { link }))
     return this.#enqueue(records)
+  }
+
+  /**
+   * Appends the tombstones of a link. Until they are replayed, other callers still see the link, and nothing would ever
+   * remove a record that they wrote. Their appends therefore reject with LINK_NOT_FOUND.
+   */
+  async appendRemoval(linkId: Uuid, records: readonly StateRecord[]): Promise<void> {
+    const appended = this.append(records)
+    this.#removing.add(linkId)
+    await appended.finally(() => this.#removing.delete(linkId))
   }
 
   /** Appends a record that the leader of a partition on another node has proposed. */

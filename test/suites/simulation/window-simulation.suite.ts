@@ -6,7 +6,7 @@ import { simulateWindow } from '../../support/simulation/retry-window/simulate-w
 
 testHistories('a partition stays on the nodes as long as a producer can retry, and no longer', 'window', {
   // Seed 2 has the rare deletion of the link.
-  kept: [1, 2, 3, 4, 5, 6, 7, 8, 20, 665_827_324],
+  kept: [1, 2, 3, 4, 5, 6, 7, 8, 20, 42_001_047, 665_827_324],
   exercises: ['fiveBatches', 'newEpochs', 'brokerLeaders', 'expiredWindows', 'deletedLinks', 'unreachableLeaders'],
 })
 
