@@ -109,6 +109,10 @@ export class Partition extends Replica {
     return this.#replicas.registeredEnd(id)
   }
 
+  endSinceTruncation(id: number): number {
+    return this.#replicas.endSinceTruncation(id)
+  }
+
   /**
    * The largest log end of any electable replica, including this one. It exceeds the local log end until all of them
    * have applied a truncation. Undefined if one has not fetched in this leader epoch, or if the ISR is below

@@ -20,6 +20,8 @@ export class FollowerState {
   endOffset = -1
   /** As `endOffset`, or lower if the leader has truncated since the last fetch. The follower's records above it are others. */
   sharedEnd = -1
+  /** The response to its last fetch may have given it records that the leader has truncated since. */
+  mayHaveTruncatedRecords = false
   brokerEpoch = -1
   /** The time of its last fetch, or of the start of the leader epoch. */
   seenMs = Number.NaN
@@ -47,6 +49,7 @@ export class FollowerState {
     this.#leaderEndAtLastFetch = leaderEnd
     this.endOffset = fetch.fetchOffset
     this.sharedEnd = fetch.fetchOffset
+    this.mayHaveTruncatedRecords = false
     this.brokerEpoch = fetch.brokerEpoch
   }
 

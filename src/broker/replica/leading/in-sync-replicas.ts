@@ -95,7 +95,10 @@ export class InSyncReplicas {
   /** After a truncation, the epoch starts no later than the new log end. */
   truncated(logEndOffset: number): void {
     this.#epochStart = Math.min(this.#epochStart, logEndOffset)
-    for (const follower of this.#followers) follower.sharedEnd = Math.min(follower.sharedEnd, logEndOffset)
+    for (const follower of this.#followers) {
+      follower.sharedEnd = Math.min(follower.sharedEnd, logEndOffset)
+      follower.mayHaveTruncatedRecords = true
+    }
   }
 
   /** Records a follower's position. Throws PartitionUnavailable if it is no replica, or has a stale broker epoch. */
@@ -186,6 +189,11 @@ export class InSyncReplicas {
   /** As `followerEnd`, but -1 if the last fetch came from another process than the one that is registered. */
   registeredEnd(id: number): number {
     return this.#hasRestarted(id) ? -1 : this.followerEnd(id)
+  }
+
+  /** As `followerEnd`, but -1 until the follower has fetched after the last truncation. */
+  endSinceTruncation(id: number): number {
+    return this.#follower(id)?.mayHaveTruncatedRecords ? -1 : this.followerEnd(id)
   }
 
   /** Log ends of the followers, -1 for one that has not fetched in this epoch. */

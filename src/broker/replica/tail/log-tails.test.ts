@@ -159,6 +159,20 @@ test('a range is lost only once every broker has reported that it lacks it', asy
   await mirror.cluster.close()
 })
 
+// Its last response may have had truncated records, whose open transactions it would report to the node.
+test("after a truncation, a broker's log end counts only once it has fetched again", async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(20, dated)
+  await mirror.settle()
+  const { leader } = mirror
+  const { logEndOffset } = leader.log
+  leader.truncated()
+  deepStrictEqual([leader.followerEnd(1), leader.endSinceTruncation(1)], [logEndOffset, -1])
+  await mirror.clock.advance(2000)
+  strictEqual(leader.endSinceTruncation(1), logEndOffset)
+  await mirror.cluster.close()
+})
+
 test('a standby that is elected before it has applied a truncation resigns, and then applies it', async () => {
   const mirror = await Mirror.start()
   const { cluster } = mirror

@@ -28,6 +28,7 @@ interface LedReplica extends TailedReplica {
   readonly followerEnds: ReadonlyMap<number, number>
   /** -1 also if the last fetch came from another process than the one that is registered. */
   registeredEnd(id: number): number
+  endSinceTruncation(id: number): number
   logStartMoved(): void
 }
 
@@ -186,10 +187,10 @@ export class LogTails {
 
   /** A log can end in an offset gap, which its followers do not enter. */
   async #brokersAtEnd(replica: LedReplica): Promise<number[]> {
-    const { log, followerEnds } = replica
+    const { log } = replica
     const lastEnd = ((await log.lastBatch())?.lastOffset ?? log.tail.startOffset - 1) + 1
     return this.brokers.brokersOf(replica).filter(id => {
-      const end = followerEnds.get(id) ?? -1
+      const end = replica.endSinceTruncation(id)
       return end >= lastEnd && end <= log.logEndOffset
     })
   }

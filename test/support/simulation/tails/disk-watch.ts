@@ -81,7 +81,9 @@ export class DiskWatch {
     // A log without batches gives up no copy, and a follower whose metadata is late can miss a change of the ISR.
     const isMisled = replica instanceof FollowedPartition && site.has('lateMetadata')
     const required = before.sizeBytes > 0 && !isMisled ? site.minIsr : 1
-    const holders = this.#holdersOf(mirror.index, tailOffset)
+    // A follower may not have heard of a truncation yet. Nobody needs the records above the leader's log end.
+    const leaderEnd = site.leadingNode(mirror.index)?.log.logEndOffset ?? tailOffset
+    const holders = this.#holdersOf(mirror.index, Math.min(tailOffset, leaderEnd))
     if (holders.length >= required) return site.count(before.sizeBytes > 0 ? 'drops' : 'starts at the tail')
     // A truncation or a restart of the log also removes the oldest segments first, so its result counts.
     void replica.writes.run(() =>

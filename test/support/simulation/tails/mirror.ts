@@ -228,7 +228,12 @@ export class Mirror {
         open.some(batch => batch.producerId === producerId && batch.baseOffset === firstOffset),
         () => `${name} has an open transaction of producer ${producerId} from ${firstOffset} on, unlike the source`,
       )
-    for (const { producerId, baseOffset } of open.filter(batch => batches.includes(batch)))
+    // The node has its producers from a broker, where retention may have deleted more than the node knows.
+    const deletedEnd = Math.max(
+      ...site.brokers.map(id => site.cluster.replica(id, this.index)?.log.logStartOffset ?? 0),
+    )
+    const isKept = (batch: Batch) => batches.includes(batch) && batch.lastOffset >= deletedEnd
+    for (const { producerId, baseOffset } of open.filter(isKept))
       site.demand(
         known.some(each => each.producerId === producerId && each.firstOffset <= baseOffset),
         () => `${name} does not know the open transaction of producer ${producerId} at offset ${baseOffset}`,
