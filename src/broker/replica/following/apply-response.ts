@@ -44,6 +44,16 @@ export async function applyResponse(
   const { epoch, endOffset } = response.divergingEpoch
   if (epoch !== UNKNOWN || endOffset !== -1n) {
     await truncateDivergent(requested, { epoch, endOffset: offsetFromWire(endOffset) })
+    // The leader has no epochs below its log start offset, so the logs may have diverged earlier. The remaining records
+    // are deleted at the leader, and could leave a transaction open that has ended there.
+    const { logStartOffset } = leaderLogOf(response)
+    const { log, position } = partition
+    if (
+      log.logEndOffset === logStartOffset &&
+      log.logStartOffset < logStartOffset &&
+      position.leaderEpoch === from.leaderEpoch
+    )
+      await partition.startAt(logStartOffset, position)
     return 0
   }
   const records = response.records ?? EMPTY
