@@ -94,7 +94,7 @@ export class BrokerReads {
   }
 
   /** ListOffsets for a timestamp, or for one of Kafka's special timestamps. */
-  find(replica: TailedReplica, timestamp: bigint, brokers?: readonly number[]): Promise<FoundRecord> {
+  find(replica: TailedReplica, timestamp: bigint, brokers = this.#holders(replica)): Promise<FoundRecord> {
     const lookup = { topic: replica.topic, partition: replica.index, timestamp, replicaId: DEBUGGING_REPLICA }
     return this.#atAny(replica, brokers, (broker, signal) => this.#options.client.findRecord(broker, lookup, signal))
   }
@@ -102,6 +102,14 @@ export class BrokerReads {
   producers(replica: TailedReplica, brokers: readonly number[]): Promise<ProducerState[]> {
     const { client } = this.#options
     return this.#atAny(replica, brokers, broker => client.producerStates(broker, replica.topic, replica.index))
+  }
+
+  /** Omits a broker that has restarted without some of the dropped records. Its search would pass over them. */
+  #holders(replica: TailedReplica): readonly number[] {
+    return this.brokersOf(replica).filter(id => {
+      const end = replica.followerEnd?.(id) ?? -1
+      return end < 0 || end >= replica.log.tail.startOffset
+    })
   }
 
   async #atAny<T>(

@@ -1,6 +1,7 @@
 /** Two nodes that keep only a tail, and two brokers with full copies, mirror one partition. */
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { buildBatch } from '../../../kafka/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { offsets, query, target } from '../fakes/fetches.ts'
 import { ALL, assertLikeFullCopy, BROKERS, dated, LIMIT, Mirror, NODES } from '../fakes/tailed-mirror.ts'
@@ -213,7 +214,58 @@ test('a broker that restarts with a shorter log does not make the leader resign 
   }
 })
 
-test('such a broker leaves the ISR before its session ends, unless it has every committed record', async () => {
+test('a search by time does not ask a broker that has restarted without some dropped records', async () => {
+  const mirror = await Mirror.start(1, {}, [1001, 1])
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const { cluster, clock, leader } = mirror
+  cluster.delays.set(1001, { metadataMs: 60_000 })
+  cluster.delays.set(1, { fetchMs: 60_000 })
+  await clock.advance(600)
+  const broker = mirror.replica(1) as FollowedPartition
+  await broker.truncate(10, { reason: 'leader_log_end', leaderLogEnd: 10 }, broker.position)
+  leader.followerFetched({ replicaId: 1, brokerEpoch: -1, fetchOffset: 10 })
+  await rejects(mirror.done(leader.whole.offsetForTimestamp(20n)), /no Kafka broker is in sync/)
+  await cluster.close()
+})
+
+test('a follower that diverged below the log start offset keeps no transaction of its old records open', async () => {
+  const mirror = await Mirror.start(1, {}, [1001, 1002, 1])
+  const { cluster } = mirror
+  const records = [{ timestamp: 0n, key: null, value: null }]
+  await mirror.append(5, dated)
+  await mirror.append(5, baseOffset =>
+    buildBatch({
+      baseOffset,
+      records,
+      producerId: 7n,
+      producerEpoch: 0,
+      baseSequence: baseOffset - 5,
+      transactional: true,
+    }),
+  )
+  await mirror.settle()
+  await cluster.kill(1002, 'process')
+  await cluster.elect(1001)
+  await mirror.clock.advance(3000)
+  await mirror.done(
+    new MirrorWriter(mirror.leader, mirror.replicas).truncate(5, { reason: 'restore', recordedOffset: 5 }),
+  )
+  await mirror.append(5, dated)
+  await mirror.clock.advance(3000)
+  await mirror.done(
+    new MirrorWriter(mirror.leader, mirror.replicas).raiseLogStart(8, {
+      reason: 'source_log_start',
+      sourceLogStart: 8,
+    }),
+  )
+  await mirror.settle()
+  const { log } = mirror.replica(1002)
+  deepStrictEqual([log.logStartOffset, log.logEndOffset, log.openTransactions()], [8, 10, []])
+  await cluster.close()
+})
+
+test('a restarted broker leaves the ISR before its session ends, unless it has every committed record', async () => {
   const mirror = await Mirror.start(1, {}, [1001, 1])
   await mirror.append(100, dated)
   await mirror.settle()

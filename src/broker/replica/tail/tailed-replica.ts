@@ -23,6 +23,8 @@ export interface TailedReplica {
   /** The size of the records beyond a consistent cut. Only a leader has any. */
   readonly hiddenBytes?: number
   readonly unavailable: Error | undefined
+  /** -1 for a follower that has not fetched in this leader epoch. Only a leader knows it. */
+  followerEnd?(id: number): number
 }
 
 export interface TailPeers {
