@@ -92,7 +92,10 @@ test('a follower that returns late with records that the leader lacks keeps them
   await start(1, 2)
   await start(3)
   deepStrictEqual(ends(), [5, 5, 8])
-  match(problems(), /broker 3 returned with records that this leader lacks/)
+  match(problems(), /broker 3 returned with records that this leader lacks.*restart this node/)
+  await kill(2, 1)
+  await start(1, 2)
+  deepStrictEqual([ends(), problems()], [[8, 8, 8], ''])
 })
 
 for (const [kept, expected] of [

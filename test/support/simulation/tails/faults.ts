@@ -76,13 +76,13 @@ export class Faults {
 
   /** Half of the kills hit one of the next disk operations, such as a step of a drop. */
   /**
-   * A leader that has restarted cannot know that the additional records of a node which returns later are uncommitted.
-   * It refuses that node, and asks the operator to replace its replica.
+   * A leader that has restarted cannot know that the additional records of a replica which returns late are uncommitted.
+   * It refuses that replica, and asks the operator for another restart.
    */
-  async replaceRefusedNodes(): Promise<void> {
-    const problems = NODES.flatMap(id => this.#site.cluster.replicas(id)?.problems() ?? []).join()
+  async restartRefusingNodes(): Promise<void> {
     for (const id of NODES)
-      if (problems.includes(`broker ${id} returned with records`)) await this.#kill(id, 'its disk')
+      if (this.#site.cluster.replicas(id)?.problems().join().includes('then restart this node'))
+        await this.#kill(id, 'nothing')
   }
 
   async #killSoon(id: number): Promise<void> {

@@ -65,7 +65,7 @@ class History {
     await this.#faults.endRetention()
     site.note('the faults have ended')
     await site.pass(QUIET_MS)
-    await this.#faults.replaceRefusedNodes()
+    await this.#faults.restartRefusingNodes()
     await this.#settle()
     await this.#checkReplicas()
     site.isOver = true
