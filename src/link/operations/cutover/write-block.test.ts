@@ -266,6 +266,28 @@ test("a late DENY is lifted although the next cutover's marker is late too", asy
   deepEqual(fixture.source.admin.acls, [])
 })
 
+test('a DENY that arrives while the receipt of another late request is deleted goes with that receipt', async () => {
+  const fixture = await mirroring()
+  const { admin } = fixture.source
+  const [landMarker, landAllow, landDeny] = [markerOf(deny), allowEveryone('orders'), deny].map(kind =>
+    delayFirstRequests(fixture, [kind]),
+  )
+  await rollBackOnce(fixture, 5000)
+  const deleteAcls = admin.deleteAcls.bind(admin)
+  admin.deleteAcls = async acls => {
+    if (acls.length > 0) {
+      admin.deleteAcls = deleteAcls
+      await landDeny?.()
+    }
+    await deleteAcls(acls)
+  }
+  await landAllow?.()
+  for (let second = 0; second < 6 && admin.deleteAcls !== deleteAcls; second++) await run(fixture, 1)
+  await landMarker?.()
+  await run(fixture, 11)
+  deepEqual([admin.deleteAcls === deleteAcls, isDenied(fixture)], [true, false])
+})
+
 for (const [next, isNextInDoubt, drainMs] of [
   ['is short', false, 0],
   ['is in doubt too', true, 0],

@@ -117,8 +117,10 @@ function lateEntries(isPresent: Presence, topics: Topics, linkId: Uuid): AclBind
   const isLate = (acl: AclBinding): boolean => hasReceipt(acl.resourceName) || !isPresent(markerOf(acl))
   const { denies, allows } = aclsOf(topics)
   const received = topics.filter(({ sourceTopic }) => hasReceipt(sourceTopic))
-  const markers = [...aclsOf(received).markers, ...receiptsOf(received, linkId)]
-  return [denies.filter(isLate), allows.filter(isLate), markers].map(acls => acls.filter(isPresent))
+  const { markers, ...entries } = aclsOf(received)
+  // A further DENY may have arrived since the ACLs were read. It must not outlast the receipt that came with it.
+  const withReceipts = [...entries.denies, ...entries.allows, ...markers, ...receiptsOf(received, linkId)]
+  return [...[denies, allows].map(acls => acls.filter(isLate).filter(isPresent)), withReceipts]
 }
 
 function presenceIn(acls: readonly AclBinding[]): Presence {
