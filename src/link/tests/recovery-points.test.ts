@@ -29,6 +29,22 @@ function commitMarker(fixture: RecoveryFixture, topic: string, producerId: bigin
   partition.append(buildEndMarker({ ...marker, type: 'commit', offset: partition.highWatermark }))
 }
 
+test('a failover that is being planned when its node stops is refused, and the next node rewinds the group', async () => {
+  const fixture = await lagging()
+  const silence = Promise.withResolvers<void>()
+  fixture.source.configSilence = silence.promise
+  const refused = rejects(fixture.failOver(), { code: 'COORDINATOR_NOT_AVAILABLE' })
+  await fixture.settle()
+  const stopped = fixture.engine.stop()
+  await fixture.settle()
+  silence.resolve()
+  await Promise.all([refused, stopped])
+  await fixture.start()
+  await fixture.failOver()
+  equal(fixture.offsetOf(), 100)
+  await fixture.engine.stop()
+})
+
 test('a group returns to the commit whose output is mirrored, with or without the source', async () => {
   for (const isSourceLost of [false, true]) {
     const fixture = await lagging()

@@ -1,11 +1,12 @@
 /**
- * Chooses the offsets from which the groups resume after a failover, once for all topics of the request. It never fails
- * the failover, and never waits for a mirror to catch up.
+ * Chooses the offsets from which the groups resume after a failover, once for all topics of the request. It never waits
+ * for a mirror to catch up.
  */
 
 import { withDeadline } from '../../../../core/async/time-limit.ts'
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
+import { linkError } from '../../../api/errors.ts'
 import { REWIND_KEY, takesRecoveryPoints } from '../../../config/recovery-configs.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import type { FailoverRecoveryRecord } from '../../../state/records/failover-record.ts'
@@ -34,14 +35,17 @@ export const isRewindable = (
   partition: number,
 ): boolean => record !== undefined && hasSourceOffsets(record) && !fence?.isTakenAway(record.topicId, partition)
 
-/** Resolves to undefined if the link takes no recovery points. */
+/** Resolves to undefined if the link takes no recovery points. Rejects only if this node is not running the link. */
 export async function planRecovery(
   context: Context,
   linkId: Uuid,
   request: RecoveryRequest,
 ): Promise<RecoveryPlan | undefined> {
-  const { clock, runtime } = context
+  const { clock, runtime, desired } = context
   const { configs, groupStates } = runtime(linkId) ?? {}
+  // The recovery points are unknown, not absent. The next link coordinator has them.
+  if (!configs && desired.link(linkId) && desired.problemOf(linkId) === undefined)
+    throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is starting or stopping' })
   if (!configs || !groupStates || !takesRecoveryPoints(configs)) return undefined
   const { points } = groupStates
   const { topics, useLatestOffsets } = request
