@@ -58,6 +58,8 @@ export class SimulatedCluster extends FakeCluster {
   readonly everRevokedAcls = new Set<string>()
   /** The missing ACLs whose ownership a link has recorded, but whose creation has not followed. */
   readonly uncreatedAcls = new Set<string>()
+  /** The links that owned an ACL when a link last deleted it. Another link may have seen it just before. */
+  readonly lastOwners = new Map<string, readonly Uuid[]>()
   #isOperator = false
 
   constructor(witness: Witness) {
@@ -161,6 +163,7 @@ export class SimulatedCluster extends FakeCluster {
     for (const [text, acl] of before) {
       if (after.has(text)) continue
       if (this.#isOperator) for (const set of [this.revokedAcls, this.everRevokedAcls]) set.add(text)
+      else this.lastOwners.set(text, this.#ownersOf(acl))
       this.#witness.demand(
         this.#isOperator || !this.#foreignAcls.has(text),
         () => `an ACL of ${acl.principal} that others created is deleted by a link`,
@@ -179,14 +182,14 @@ export class SimulatedCluster extends FakeCluster {
       if (this.#isOperator) this.#operatorAcls.add(text)
       else this.#operatorAcls.delete(text)
       // One that a link is about to create is the link's all the same: nobody can tell who was first.
-      if (this.#isOperator && !this.#isOwned(acl)) this.#foreignAcls.set(text, this.#witness.nowMs)
+      if (this.#isOperator && this.#ownersOf(acl).length === 0) this.#foreignAcls.set(text, this.#witness.nowMs)
     }
   }
 
-  #isOwned(acl: AclBinding): boolean {
+  #ownersOf(acl: AclBinding): Uuid[] {
     const { durable } = this.#witness
-    return [...durable.links()].some(({ linkId }) =>
-      durable.ownedAcls(linkId).some(owned => aclText(owned) === aclText(acl)),
+    return [...durable.links()].flatMap(({ linkId }) =>
+      durable.ownedAcls(linkId).some(owned => aclText(owned) === aclText(acl)) ? linkId : [],
     )
   }
 
@@ -241,7 +244,9 @@ export class SimulatedCluster extends FakeCluster {
       this.groups.get(groupId)?.offsets.delete(place)
       return
     }
-    demand(groupId !== excludedGroup, () => `${what()} is written, which no filter includes`)
+    // A stop also moves an adopted offset past the markers at the log end.
+    const isAdopted = (this.#byClients.get(`${groupId} ${place}`)?.adopted ?? 'no') !== 'no'
+    demand(groupId !== excludedGroup || isAdopted, () => `${what()} is written, which no filter includes`)
     demand(!this.#witness.isStopped(topic.topicId), () => `${what()} is written after the stop of the topic`)
     const records = [...durable.links()].flatMap(({ linkId }) => durable.groupOffsets(linkId, groupId))
     const own = records.filter(record => placeText(record) === place)

@@ -43,12 +43,13 @@ function* aclProblems(
     state.mirror(linkId, topic) && fixture.cluster.topicNamed(topic)
       ? [topic]
       : state.mirrorsOf(linkId).map(({ mirrorTopic }) => mirrorTopic)
-  // A link cannot tell an interrupted creation from a revocation, so it must list the entry for the operator.
+  // A link cannot tell an interrupted creation, or another link's deletion, from a revocation. It must list the entry.
   const withheld = new Set(fixture.engine.listWithheldAclChanges(name)?.map(({ acl }) => JSON.stringify(acl)))
-  const { revokedAcls, everRevokedAcls, uncreatedAcls } = fixture.cluster
+  const { revokedAcls, everRevokedAcls, uncreatedAcls, lastOwners } = fixture.cluster
+  const isInDoubt = (text: string): boolean =>
+    everRevokedAcls.has(text) || uncreatedAcls.has(text) || (lastOwners.get(text) ?? []).some(owner => owner !== linkId)
   const mayBeRevoked = (acl: AclBinding): boolean =>
-    revokedAcls.has(aclText(acl)) ||
-    ([everRevokedAcls, uncreatedAcls].some(set => set.has(aclText(acl))) && withheld.has(JSON.stringify(aclWords(acl))))
+    revokedAcls.has(aclText(acl)) || (isInDoubt(aclText(acl)) && withheld.has(JSON.stringify(aclWords(acl))))
   const expected = selected.filter(
     acl => !mayBeRevoked(acl) || !topicsOf(acl.resourceName).some(topic => hasStopped(fixture, state, topic, name)),
   )
