@@ -277,7 +277,10 @@ export class MirrorPartition implements FetchSink {
         batches = { ...batches, highWatermark: batches.lastStableOffset }
     }
     const admitting = arrival.isRoutine ? undefined : this.#gaps.admit(batches, arrival)
-    return admitting ? this.#after(admitting, arrival, this.#follow) : this.#follow(arrival)
+    if (!admitting) return this.#follow(arrival)
+    // An audit can take minutes, and the lag must show meanwhile.
+    this.#options.metrics.lag.seen(arrival.batches)
+    return this.#after(admitting, arrival, this.#follow)
   }
 
   #follow(arrival: Arrival): MaybePromise<SinkDecision> {

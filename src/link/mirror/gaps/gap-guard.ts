@@ -317,7 +317,6 @@ export class GapGuard {
   async #compare(fetched: Buffer, response: FetchedBatches, withKeys: boolean): Promise<void> {
     const { copies, metrics, clock } = this.#options
     const { highWatermark, replica, receivedMs } = response
-    metrics.lag.seen(response)
     const onSourceRead = (offset: number) => {
       metrics.auditOffset = offset
     }
