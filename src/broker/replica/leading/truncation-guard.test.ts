@@ -83,20 +83,24 @@ test('an intact last in-sync replica leads although one follower stays down', as
   deepStrictEqual([ends(), cluster.replicas(1)?.damagedTotal, problems()], [[6, 6, 6], 0, ''])
 })
 
-test('a follower that returns late with records that the leader lacks keeps them', async t => {
-  const { start, kill, append, keepRecords, ends, problems } = await replicated(t)
-  await kill(2)
-  await append(3)
-  await kill(3, 1)
-  await keepRecords(5)
-  await start(1, 2)
-  await start(3)
-  deepStrictEqual(ends(), [5, 5, 8])
-  match(problems(), /broker 3 returned with records that this leader lacks.*restart this node/)
-  await kill(2, 1)
-  await start(1, 2)
-  deepStrictEqual([ends(), problems()], [[8, 8, 8], ''])
-})
+for (const [restarted, end] of [
+  [[1], 5],
+  [[2, 1], 8],
+] as const)
+  test(`a late follower keeps the records that the leader lacks, and ends at ${end} after a restart of ${restarted}`, async t => {
+    const { start, kill, append, keepRecords, ends, problems } = await replicated(t)
+    await kill(2)
+    await append(3)
+    await kill(3, 1)
+    await keepRecords(5)
+    await start(1, 2)
+    await start(3)
+    deepStrictEqual(ends(), [5, 5, 8])
+    match(problems(), /broker 3 returned with records that this leader lacks.*restart this node/)
+    await kill(...restarted)
+    await start(...restarted.toReversed())
+    deepStrictEqual([ends(), problems()], [[end, end, end], ''])
+  })
 
 for (const [kept, expected] of [
   [3, 3],

@@ -135,7 +135,7 @@ export class TruncationGuard {
         return ahead === undefined
           ? []
           : `${name}: broker ${ahead} returned with records that this leader lacks; ` +
-              'back up that replica, then restart this node'
+              'back up that replica, then restart this node, after which the broker may truncate them'
       const state = ahead === undefined ? 'is unverified after a restart' : `lacks records that broker ${ahead} has`
       const silent = this.#silent(comparison)
       if (silent.length === 0) return `${name} ${state}`

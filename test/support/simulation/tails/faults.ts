@@ -80,9 +80,20 @@ export class Faults {
    * It refuses that replica, and asks the operator for another restart.
    */
   async restartRefusingNodes(): Promise<void> {
-    for (const id of NODES)
-      if (this.#site.cluster.replicas(id)?.problems().join().includes('then restart this node'))
-        await this.#kill(id, 'nothing')
+    const { cluster, brokers } = this.#site
+    // The simulated brokers run the code of a node, so they refuse too.
+    for (const id of [...NODES, ...brokers]) {
+      const problems = cluster.replicas(id)?.problems().join() ?? ''
+      const refusals = [...problems.matchAll(/-(\d+): broker (\d+) returned with records/g)]
+      for (const [text, index, follower] of refusals) {
+        const [own, other] = [id, follower].map(each => cluster.replica(Number(each), Number(index))?.log)
+        const end = other?.logEndOffset ?? 0
+        const sharedEnd = own?.endOffsetForEpoch(other?.epochAt(end - 1) ?? -1)
+        const isShared = sharedEnd?.epoch === other?.epochAt(end - 1) && (sharedEnd?.endOffset ?? 0) >= end
+        this.#site.demand(!isShared, () => `node ${id} has all of them, but reports: ${text}`)
+      }
+      if (refusals.length > 0) await this.#kill(id, 'nothing')
+    }
   }
 
   async #killSoon(id: number): Promise<void> {
