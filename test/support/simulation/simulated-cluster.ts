@@ -186,6 +186,11 @@ export class SimulatedCluster extends FakeCluster {
     }
   }
 
+  /** A link that still owns an entry that it has deleted cannot tell its own deletion from a revocation. */
+  noteGrantAtSource(acl: AclBinding): void {
+    if (!this.hasAcl(acl) && this.#ownersOf(acl).length > 0) this.uncreatedAcls.add(aclText(acl))
+  }
+
   #ownersOf(acl: AclBinding): Uuid[] {
     const { durable } = this.#witness
     return [...durable.links()].flatMap(({ linkId }) =>

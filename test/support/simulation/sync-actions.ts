@@ -74,6 +74,7 @@ const sourceActions: readonly Action[] = [
       const acl = fixture.pick(acls)
       if (!acl) return
       model.changeAcls(toggled(model.acls, acl))
+      if (model.acls.includes(acl)) fixture.cluster.noteGrantAtSource(acl)
       fixture.note(`ACL of ${acl.principal} (${acl.resourceType}) at ${model.clusterId}: ${model.acls.includes(acl)}`)
     },
   },

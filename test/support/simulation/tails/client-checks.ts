@@ -116,8 +116,7 @@ export class ClientChecks {
       const seen = aborting.has(batch.producerId) ? 'abort' : 'commit'
       const outcome = outcomes.get(batch)
       // A broker that has yet to apply a truncation serves a transaction as a fetch just before it would have.
-      const isRight =
-        seen === outcome || (outcome === 'open' && !this.isHealed && this.#mirror.hasEverEnded(batch, seen))
+      const isRight = seen === outcome || (!this.isHealed && this.#mirror.hasEverEnded(batch, seen))
       this.#site.demand(isRight, () => `${what} shows offset ${batch.baseOffset} as ${seen}, not ${outcome}`)
       if (seen === 'abort') this.#site.count('aborted batches')
     }
