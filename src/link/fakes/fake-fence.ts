@@ -52,6 +52,7 @@ export class FakeFence {
   /** The partitions of writable topics that the nodes still lead. */
   readonly kept = new Map<Uuid, readonly number[]>()
   lacksAllow = false
+  onRemember: ((topicId: Uuid) => void) | undefined
   /** Called when the other partitions of a topic go to the Kafka brokers. */
   onKept: (topicId: Uuid, partitions: readonly number[]) => void = () => {}
   obsoleteAllows: readonly AclBinding[] = []
@@ -139,6 +140,7 @@ export class FakeFence {
       deniedWriters: () => [],
       follow: async () => {},
       withdraw: async () => {},
+      remember: async topicId => this.onRemember?.(topicId),
       obsoleteAllows: () => this.obsoleteAllows,
       forget: async (topic, keptAcls = []) => {
         this.acls.set(topic, this.acls.get(topic)?.filter(acl => keptAcls.includes(acl)) ?? [])

@@ -76,6 +76,11 @@ export interface FenceAdmin {
   follow(topicId: Uuid, intended: ReadonlyMap<string, string>): Promise<void>
   /** Replaces the topic's fence, which stays effective throughout. Repeatable. Only for a fence with `forwarding`. */
   change(request: FenceChange): Promise<void>
+  /**
+   * Present if a node's metadata can lag behind the link state. Call it before the topic's mirror is recorded, so that
+   * no node takes the topic for deleted. `createTopic` has done that if it succeeds.
+   */
+  remember?(topicId: Uuid): Promise<void>
   /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. It leaves `keptAcls`. */
   forget(topic: string, keptAcls?: readonly FenceAcl[]): Promise<void>
   /** Removes the access that the nodes needed until a mirror was STOPPED or deleted. Level-triggered. */

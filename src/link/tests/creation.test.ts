@@ -152,6 +152,26 @@ test('a creation whose response is lost completes when the topic appears', async
   await fixture.engine.stop()
 })
 
+// The next link coordinator may not have seen the topic yet, and would remove the mirror and its fence.
+test("the topic of an earlier attempt is remembered before its mirror's record is written", async t => {
+  const fixture = new EngineFixture()
+  const { cluster } = fixture
+  cluster.fence.override(new Map([['max.message.bytes', '78']]))
+  await fixture.start()
+  t.after(() => fixture.engine.stop())
+  fixture.source.addTopic('late', 1)
+  await fixture.engine.createLink(linkRequest('west'), created)
+  cluster.creationFailures.push('unknown', 'exists', 'exists', 'exists')
+  await rejects(fixture.engine.createMirror('west', mirrorRequest('late')), /the node keeps trying/)
+  const remembered: unknown[] = []
+  cluster.fence.onRemember = topicId =>
+    remembered.push([topicId, fixture.engine.listMirrors({ link: 'west', status: undefined }).length])
+  const { topicId } = cluster.addTopic('late', 1)
+  await fixture.clock.advance(10_000)
+  await fixture.settle()
+  deepEqual([remembered, fixture.engine.describeMirror('west', 'late').status], [[[topicId, 0]], 'ACTIVE'])
+})
+
 test('a coordinator that returns does not abandon the topic that another one has created for its intent', async t => {
   const fixture = new TwoNodes()
   await fixture.start()

@@ -109,6 +109,10 @@ export class ClientFence implements ExternalFence, FenceAdmin {
     return this.acls.withdraw(isMirror)
   }
 
+  async remember(topicId: Uuid): Promise<void> {
+    await this.#cache.remember(this.#cache.requireTopic(topicId))
+  }
+
   /** An ordinary topic that has replaced the mirror loses the DENY entries too. Only another mirror keeps them. */
   async forget(topic: string): Promise<void> {
     const successor = this.#cache.topics.byName(topic)
