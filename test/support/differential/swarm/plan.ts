@@ -125,7 +125,9 @@ export function drawWave(mode: Mode, seed: number, { historyCount, faultCount, b
     )
     .map((link): SwarmJob => {
       const event = createsMirrors(link) && random() < 0.7 ? 'new-output' : pick(JOB_EVENTS, random)
-      return { link, event, round: integerBelow(ROUND_COUNT, random) }
+      // A paused or failed mirror holds the link's progress topic back, and a job's mirror stays so until the end.
+      const holdsProgress = /^other-(paused|deleted)$/.test(event) && 'mirror.progress.topics' in link.configs
+      return { link, event: holdsProgress ? 'local-commit' : event, round: integerBelow(ROUND_COUNT, random) }
     })
   return { site, links, histories, jobs, faults }
 }
