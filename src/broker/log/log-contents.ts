@@ -133,6 +133,7 @@ export class LogContents {
     await before.finish()
     await before.save()
     try {
+      for (const segment of [...this.rolled]) await segment.file.sync()
       await before.syncAll()
     } catch (error) {
       throw new LogError('storage', `${this.name} cannot be flushed`, { cause: error, failed: true })

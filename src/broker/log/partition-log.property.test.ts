@@ -292,7 +292,8 @@ async function readFrom(log: PartitionLog, from: number): Promise<Buffer> {
 }
 
 test('random operations, crashes and disk failures leave a log that equals the model', async () => {
-  for (const seed of chosenSeeds(20)) {
+  // The last seed ends a log in a gap while a rolled segment is not flushed, and then loses power.
+  for (const seed of [...chosenSeeds(20), 78_871_284]) {
     const run = new Run(seed)
     try {
       await run.open()
