@@ -34,6 +34,7 @@ class Run {
   epoch = 0
   /** Appends that failed may have written whole batches, which a crash may bring to light. */
   readonly failed: Buffer[] = []
+  #process = 0
   #store: LogStore | undefined
   #log: PartitionLog | undefined
 
@@ -51,7 +52,16 @@ class Run {
   }
 
   async open(): Promise<void> {
-    const { fs, clock } = this
+    const { clock } = this
+    const process = ++this.#process
+    // The background flush of a killed store would otherwise still create files.
+    const fs = new Proxy(this.fs, {
+      get: (target, key) => {
+        const member = Reflect.get(target, key)
+        if (typeof member !== 'function') return member
+        return process === this.#process ? member.bind(target) : () => Promise.reject(systemError('EIO', 'killed'))
+      },
+    })
     const identity = { clusterId: 'c', nodeId: 1 }
     this.#store = await LogStore.open({ directory: '/data', identity, clock, logger: silentLogger, fs })
     this.#log = await this.#store.openLog({ topic: 't', partition: 0, config })
@@ -292,8 +302,8 @@ async function readFrom(log: PartitionLog, from: number): Promise<Buffer> {
 }
 
 test('random operations, crashes and disk failures leave a log that equals the model', async () => {
-  // The last seed ends a log in a gap while a rolled segment is not flushed, and then loses power.
-  for (const seed of [...chosenSeeds(20), 78_871_284]) {
+  // The first kept seed ends a log in a gap while a rolled segment is not flushed. The second kills it before a flush.
+  for (const seed of [...chosenSeeds(20), 78_871_284, 117_199_918]) {
     const run = new Run(seed)
     try {
       await run.open()
