@@ -94,6 +94,15 @@ test('a removed ALLOW stays if clients of a stopped mirror may need it, also aft
   await fixture.engine.stop()
 })
 
+test('an entry that the source grants again right after the link has deleted it is created again', async t => {
+  const fixture = await stopped([WRITER, ...ofRunning])
+  t.after(() => fixture.engine.stop())
+  await syncFrom(fixture, [WRITER])
+  assertAcls(fixture, [WRITER])
+  await syncFrom(fixture, [WRITER, ...ofRunning])
+  assertAcls(fixture, [WRITER, ...ofRunning])
+})
+
 test('a new DENY is created only if it applies to no client of a stopped mirror, and grants are still synced', async () => {
   const fixture = await stopped([WRITER])
   const harmful = [

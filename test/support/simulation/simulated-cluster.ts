@@ -32,9 +32,6 @@ interface ClientOffset {
 /** By topic/partition. */
 type LogBounds = ReadonlyMap<string, { readonly from: number; readonly to: number }>
 
-/** The period of the ACL sync, with the time that a round can take. */
-const ACL_ROUND_MS = 10_000
-
 export class SimulatedCluster extends FakeCluster {
   /** When a link last committed for each group. Offsets expire from then on. */
   readonly committedMs = new Map<string, number>()
@@ -61,7 +58,6 @@ export class SimulatedCluster extends FakeCluster {
   readonly everRevokedAcls = new Set<string>()
   /** The missing ACLs whose ownership a link has recorded, but whose creation has not followed. */
   readonly uncreatedAcls = new Set<string>()
-  readonly #deletedMs = new Map<string, number>()
   /** The links that owned an ACL when a link last deleted it. Another link may have seen it just before. */
   readonly lastOwners = new Map<string, readonly Uuid[]>()
   #isOperator = false
@@ -167,10 +163,7 @@ export class SimulatedCluster extends FakeCluster {
     for (const [text, acl] of before) {
       if (after.has(text)) continue
       if (this.#isOperator) for (const set of [this.revokedAcls, this.everRevokedAcls]) set.add(text)
-      else {
-        this.lastOwners.set(text, this.#ownersOf(acl))
-        this.#deletedMs.set(text, this.#witness.nowMs)
-      }
+      else this.lastOwners.set(text, this.#ownersOf(acl))
       this.#witness.demand(
         this.#isOperator || !this.#foreignAcls.has(text),
         () => `an ACL of ${acl.principal} that others created is deleted by a link`,
@@ -193,10 +186,9 @@ export class SimulatedCluster extends FakeCluster {
     }
   }
 
-  /** A link cannot tell its own deletion from a revocation while it still owns the entry, or in its next round. */
+  /** A link that still owns an entry that it has deleted cannot tell its own deletion from a revocation. */
   noteGrantAtSource(acl: AclBinding): void {
-    const isRecent = this.#witness.nowMs - (this.#deletedMs.get(aclText(acl)) ?? -Infinity) < ACL_ROUND_MS
-    if (!this.hasAcl(acl) && (isRecent || this.#ownersOf(acl).length > 0)) this.uncreatedAcls.add(aclText(acl))
+    if (!this.hasAcl(acl) && this.#ownersOf(acl).length > 0) this.uncreatedAcls.add(aclText(acl))
   }
 
   #ownersOf(acl: AclBinding): Uuid[] {

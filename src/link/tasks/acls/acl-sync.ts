@@ -32,8 +32,8 @@ import {
   withheldDeletions,
 } from './withheld-changes.ts'
 
-/** The entries that each cluster had in the previous round, as `aclText`. */
-export type LastRound = Record<'there' | 'here', ReadonlySet<string>>
+/** The entries that each cluster had in the previous round, as `aclText`, without those that the link then deleted. */
+export type LastRound = Record<'there' | 'here', Set<string>>
 
 export interface AclSyncParts
   extends Pick<
@@ -72,7 +72,7 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
   const present = new Set(here.acls.map(aclText))
   const last = { ...parts.lastRound }
-  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: present })
+  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: new Set(present) })
   const isHere = (acl: AclBinding): boolean =>
     present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')
   // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
@@ -407,6 +407,7 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))
+  for (const text of unshared.map(aclText)) if (!kept.has(text)) parts.lastRound.here.delete(text)
   await disown(
     parts,
     acls.filter(acl => !kept.has(aclText(acl))),
