@@ -78,7 +78,7 @@ export interface FenceAdmin {
   change(request: FenceChange): Promise<void>
   /**
    * Present if a node's metadata can lag behind the link state. Call it before the topic's mirror is recorded, so that
-   * no node takes the topic for deleted. `createTopic` has done that if it succeeds.
+   * no node takes the topic for deleted.
    */
   remember?(topicId: Uuid): Promise<void>
   /** Removes the fence of a deleted mirror topic, unless the topic has been recreated. It leaves `keptAcls`. */

@@ -4,7 +4,7 @@ import type { Clock } from '../../core/async/clock.ts'
 import type { OperationalError } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { linkError } from '../api/errors.ts'
-import type { StateRecord } from '../ports/index.ts'
+import type { FenceAdmin, StateRecord } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
 import { KeyedQueues } from './keyed-queues.ts'
 import { mirrorRefusal } from './proposal-rules.ts'
@@ -26,18 +26,27 @@ export interface MirrorId {
 
 export const mirrorIdText = ({ linkId, mirrorTopic }: MirrorId): string => `${linkId}/${mirrorTopic}`
 
+interface MirrorChangesOptions {
+  readonly desired: DesiredState
+  readonly journal: StateJournal
+  readonly clock: Clock
+  readonly remember?: FenceAdmin['remember']
+}
+
 export class MirrorChanges {
   readonly #desired: DesiredState
   readonly #journal: StateJournal
   readonly #clock: Clock
+  readonly #remember: FenceAdmin['remember']
   readonly #queues = new KeyedQueues()
   /** Also counts the records in flight. */
   #lastSerial = 0
 
-  constructor(options: { desired: DesiredState; journal: StateJournal; clock: Clock }) {
+  constructor(options: MirrorChangesOptions) {
     this.#desired = options.desired
     this.#journal = options.journal
     this.#clock = options.clock
+    this.#remember = options.remember
   }
 
   /** The replayed record. Throws MIRROR_NOT_FOUND. */
@@ -142,6 +151,7 @@ export class MirrorChanges {
 
   /** Writes a new mirror's record and `more` atomically. It replaces the record of an earlier topic of that name. */
   async create(record: MirrorRecord, more: readonly StateRecord[]): Promise<void> {
+    await this.#remember?.(record.topicId)
     await this.#queues.run(mirrorIdText(record), () =>
       this.#journal.append([mirrorStateRecord(this.#numbered(record)), ...more]),
     )

@@ -42,6 +42,18 @@ async function diverged(): Promise<PeerFixture> {
 
 const configsOf = ({ cluster }: PeerCluster) => [...(cluster.topicNamed('orders')?.configs ?? [])].sort()
 
+// The next link coordinator may not have seen the topic yet, and would remove the mirror.
+test('a topic that is restored is remembered before its first record is written', async t => {
+  const fixture = await diverged()
+  t.after(() => fixture.stop())
+  const { east } = fixture
+  const remembered: unknown[] = []
+  east.cluster.fence.onRemember = topicId =>
+    remembered.push([topicId, east.engine.listMirrors({ link: 'twin', status: undefined }).length])
+  await request(east, 'truncate-and-restore')
+  deepEqual(remembered, [[east.cluster.topicNamed('orders')?.topicId, 0]])
+})
+
 test('a topic that is restored is fenced, and what its configs are meant to be is kept', async () => {
   const fixture = await diverged()
   const { east, west } = fixture

@@ -59,6 +59,18 @@ test('the fence does not replace configs that cannot be read, because they could
   await fixture.stop()
 })
 
+test('the source is remembered before its first record is written', async t => {
+  const fixture = await fencedPeers()
+  t.after(() => fixture.stop())
+  const { east, west } = fixture
+  const remembered: unknown[] = []
+  east.cluster.fence.onRemember = topicId =>
+    remembered.push([topicId, east.engine.listMirrors({ link: 'twin', status: undefined }).length])
+  await runAction(west, reversed)
+  await fixture.pass(8000)
+  deepEqual(remembered, [[east.cluster.topicNamed('orders')?.topicId, 0]])
+})
+
 test('clients write until the copy is made, then nobody does, and the topic follows', async () => {
   const fixture = await fencedPeers('partition 0 is being copied')
   const { east, west } = fixture

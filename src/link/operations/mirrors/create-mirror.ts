@@ -153,10 +153,8 @@ export async function finishMirrorCreation(
   if (present && !vacate) {
     // The link's property may have changed since that attempt chose the fence.
     const fence = context.destination.fence?.forwarding ? 'changing' : 'standard'
-    if (mayBeOurs() && !creation.replaces && (await isUntouched(context, present, creation))) {
-      await context.admin().fence?.remember?.(present.topicId)
+    if (mayBeOurs() && !creation.replaces && (await isUntouched(context, present, creation)))
       return bind(context, present, { ...(await withCurrentStarts(context, creation)), fence })
-    }
     await withdraw(context, creation)
     throw linkError('TOPIC_EXISTS', { topic: creation.mirrorTopic })
   }
