@@ -93,7 +93,8 @@ export class ClientChecks {
     const end = isolation === 'read_uncommitted' ? fetched.highWatermark : this.isHealed ? fetched.lastStableOffset : 0
     site.demand(headers.length > 0 || (expected[0]?.lastOffset ?? end) >= end, () => `${what} looks like an offset gap`)
     const returned = expected.slice(0, headers.length)
-    if (isolation === 'read_committed') this.#judgeTransactions(what, fetched, { returned, all: result.batches })
+    if (isolation === 'read_committed')
+      this.#judgeTransactions(what, fetched, { returned, all: result.batches, isDropped })
     const last = returned.at(-1)
     if (last && isDropped) site.count('fetches below the tail')
     return last && last.lastOffset + 1
@@ -102,10 +103,11 @@ export class ClientChecks {
   /** Applies the list of aborted transactions as Kafka's consumer does. */
   #judgeTransactions(
     what: string,
-    { abortedTransactions }: FetchedPartition,
-    { returned, all }: { readonly returned: readonly Batch[]; readonly all: readonly Batch[] },
+    { abortedTransactions, highWatermark }: FetchedPartition,
+    { returned, all, isDropped }: Record<'returned' | 'all', readonly Batch[]> & { readonly isDropped: boolean },
   ): void {
     const outcomes = outcomesOf(all)
+    const replicated = outcomesOf(all.filter(({ lastOffset }) => lastOffset < highWatermark))
     const listed = new Set(abortedTransactions)
     const aborting = new Set<bigint>()
     for (const batch of returned) {
@@ -116,7 +118,8 @@ export class ClientChecks {
       const seen = aborting.has(batch.producerId) ? 'abort' : 'commit'
       const outcome = outcomes.get(batch)
       // A broker that has yet to apply a truncation serves a transaction as a fetch just before it would have.
-      const isRight = seen === outcome || (!this.isHealed && this.#mirror.hasEverEnded(batch, seen))
+      const mayLag = !this.isHealed && isDropped && replicated.get(batch) === 'open'
+      const isRight = seen === outcome || (mayLag && this.#mirror.hasEverEnded(batch, seen))
       this.#site.demand(isRight, () => `${what} shows offset ${batch.baseOffset} as ${seen}, not ${outcome}`)
       if (seen === 'abort') this.#site.count('aborted batches')
     }
