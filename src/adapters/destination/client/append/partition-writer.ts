@@ -380,7 +380,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   async #finishStart(startOffset: number, signal: Signal): Promise<void> {
     const cursor = this.#cursor
-    const pending = cursor.facts.get('startOffset')
+    const pending = await this.#options.startFill.pending(cursor)
     if (pending === undefined) {
       if (cursor.end > 0 || startOffset === 0) return
       await this.#options.startFill.begin(cursor, startOffset)
@@ -441,7 +441,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     await cursor.load(supervisor?.signal)
     if (cursor.facts.get('finished')) throw new Error('the mirror has been stopped')
     await cursor.locate()
-    const pending = cursor.facts.get('startOffset')
+    const pending = await this.#options.startFill.pending(cursor)
     if (pending !== undefined)
       await this.#completeStart(pending, supervisor?.signal, await supervisor?.sourceStartAt(pending))
     const fromOffset = this.#uncomparedFrom()

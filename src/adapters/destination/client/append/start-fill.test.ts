@@ -102,3 +102,38 @@ test('a stop that ends a fill early waits for a delayed batch of fillers, and de
   await fixture.clock.advance(2 * REQUEST_TIMEOUT_MS)
   assert.deepEqual([log.logEnd, log.batches.filter(({ header }) => !isControl(header)).length], [2048, 0])
 })
+
+/** A broker stores its log start offset once a minute, and its records when the operating system flushes them. */
+async function afterPowerLoss(keptEnd: number) {
+  const { fixture, kafka, log } = startingAt(70)
+  const onDisk = new Set<(typeof log.batches)[number]>()
+  kafka.faultOf = () => {
+    for (const batch of log.batches) onDisk.add(batch)
+    return undefined
+  }
+  const node = fixture.assign()
+  await fixture.caughtUp(node)
+  Object.assign(log, { logStart: 0, batches: [...new Set([...onDisk, ...log.batches])] })
+  log.elect(log.leader, keptEnd)
+  return { fixture, log, node }
+}
+
+for (const [name, keptEnd] of [
+  ['the deletion', 72],
+  ['the deletion and the end of the fill', 64],
+] as const)
+  test(`the fillers are deleted again if the brokers have lost ${name}`, async () => {
+    const { fixture, log, node } = await afterPowerLoss(keptEnd)
+    assert.deepEqual([log.logStart, log.logEnd], [0, keptEnd])
+    await fixture.until(() => log.logStart === 70)
+    await fixture.caughtUp(node)
+    fixture.assertExact()
+  })
+
+test('a stop deletes the fillers whose deletion the brokers have lost', async () => {
+  const { fixture, log, node } = await afterPowerLoss(72)
+  node.mirroring.abort()
+  const finish = () => fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 })).catch(() => undefined)
+  for (let attempts = 0; !(await finish()); attempts++) assert(attempts < 10, 'the stop does not complete')
+  assert.equal(log.logStart, 70)
+})

@@ -64,6 +64,17 @@ export class StartFill {
     await cursor.facts.save('startOffset', offset)
   }
 
+  /**
+   * The end of the fill that must be completed, if there is one. A broker stores its log start offset only once a minute,
+   * so a crash of all replicas can undo the deletion of the fillers.
+   */
+  async pending({ facts, log }: LogCursor): Promise<number | undefined> {
+    const fillersEnd = facts.get('fillersEnd') ?? 0
+    if (facts.get('startOffset') === undefined && log.logStartOffset < fillersEnd)
+      await facts.save('startOffset', fillersEnd)
+    return facts.get('startOffset')
+  }
+
   async complete(cursor: LogCursor, fill: Fill): Promise<void> {
     const { offset, signal } = fill
     const evidence = { reason: 'fillers', fillersEnd: offset } as const
@@ -76,6 +87,7 @@ export class StartFill {
         await cursor.deleteBelow(cursor.end - 1, evidence)
     }
     await cursor.deleteBelow(offset, evidence)
+    await cursor.facts.save('fillersEnd', offset)
     await cursor.facts.remove('startOffset')
   }
 

@@ -15,6 +15,8 @@ interface Facts {
   readonly markers: { readonly id: string; readonly epoch: number }
   /** Present while fillers below this offset are written and deleted. */
   readonly startOffset: number
+  /** The log start offset after the last fill. */
+  readonly fillersEnd: number
   /** The operator expects fillers. That lasts until the partition follows its source, and may have consumers. */
   readonly acceptsFillers: true
   /** Tombstones may fill gaps below this offset. */
@@ -29,7 +31,15 @@ interface Facts {
 }
 
 /** These describe one time as a mirror. The others describe the log, and the ids of its markers. */
-const OF_MIRROR = ['producer', 'startOffset', 'acceptsFillers', 'tombstonesEnd', 'damage', 'finished'] as const
+const OF_MIRROR = [
+  'producer',
+  'startOffset',
+  'fillersEnd',
+  'acceptsFillers',
+  'tombstonesEnd',
+  'damage',
+  'finished',
+] as const
 const NAMES = [...OF_MIRROR, 'markers', 'transactions', 'adopted'] as const
 
 export class StoredFacts {
