@@ -101,7 +101,6 @@ export const CALENDAR = {
     )
     const end = done[Math.floor(done.length / 2)]?.[1].offset ?? 0
     await primary.admin.deleteRecords(application.topic, { [partition]: end })
-    primary.wasPurged = true
     primary.purgedTopics.add(application.topic)
     for (const [value, { offset }] of done) if (offset < end) application.acknowledged.delete(value)
   },

@@ -137,15 +137,18 @@ export async function failBack(company: Company): Promise<void> {
     company.violate('the status needs no action after a failover')
   await Promise.all(standby.kafka.nodes.map(node => node.start()))
   await standby.startNodes()
-  // A broker that is killed before its next checkpoint forgets a DeleteRecords that the mirror has followed.
-  const history = standby.wasPurged ? ' --export-history' : ''
-  standby.wasPurged = false
-  if (company.runsRelease)
-    await standby.run(`mirror truncate-and-restore ${ALL} --recopy --export-dir stranded${history}`)
-  else {
-    const choice = company.hasPairContext ? '' : ` --standby ${standby.kafka.clusterId}`
-    options.log(await company.contextFor(standby).run(`failback --force${choice}${history}`))
-  }
+  const choice = company.hasPairContext ? '' : ` --standby ${standby.kafka.clusterId}`
+  const [side, line] = company.runsRelease
+    ? [standby, `mirror truncate-and-restore ${ALL} --recopy --export-dir stranded`]
+    : [company.contextFor(standby), `failback --force${choice}`]
+  const { status, stdout, stderr } = await side.attempt(line)
+  options.log(stdout)
+  if (status === 0) return
+  // A broker that is killed before its next checkpoint forgets a purge, and the deletion of the fillers that replace it.
+  const refused = [...stderr.matchAll(/old records of (.+?) that/g)].flatMap(([, topics = '']) => topics.split(', '))
+  const isPurged = (topic: string) => company.regions.some(({ purgedTopics }) => purgedTopics.has(topic))
+  ok(refused.length > 0 && refused.every(isPurged), `${side.name}: ${line}\n${stderr}`)
+  options.log(await side.run(`${line} --export-history`))
 }
 
 export async function switchOver(company: Company): Promise<void> {

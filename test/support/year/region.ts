@@ -74,8 +74,6 @@ export class Region {
   readonly directory: string
   /** By properties file. */
   readonly nodes = new Map<string, RunningProcess>()
-  /** Records were deleted here since the last failback. */
-  wasPurged = false
   readonly purgedTopics = new Set<string>()
   readonly #premises: Premises
   #passwords = 0
