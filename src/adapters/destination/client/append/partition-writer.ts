@@ -28,7 +28,7 @@ import { GapMarkers, type GapMarkersOptions } from './gap-markers.ts'
 import { KeylessRecords } from './keyless-records.ts'
 import { ReplicatedLog } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
-import type { StartFill } from './start-fill.ts'
+import { returnedFillersEnd, type StartFill } from './start-fill.ts'
 import { searchableStart, wouldRoll } from './time-search.ts'
 import { damageOf, isFatal, isRefused, LogDamaged, WriteRefused } from './write-failures.ts'
 import { MARKERS_MAX } from './write-requests.ts'
@@ -380,8 +380,10 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
 
   async #finishStart(startOffset: number, signal: Signal): Promise<void> {
     const cursor = this.#cursor
-    const pending = await this.#options.startFill.pending(cursor)
+    const pending = cursor.facts.get('startOffset')
     if (pending === undefined) {
+      const fillersEnd = await returnedFillersEnd(cursor)
+      if (fillersEnd !== undefined) await cursor.deleteBelow(fillersEnd, { reason: 'fillers', fillersEnd })
       if (cursor.end > 0 || startOffset === 0) return
       await this.#options.startFill.begin(cursor, startOffset)
       return await this.#completeStart(startOffset, signal)
@@ -397,9 +399,10 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (!isRefused(error)) throw error
     const cursor = this.#cursor
     await cursor.locate()
+    const end = cursor.facts.get('startOffset') === undefined ? ((await returnedFillersEnd(cursor)) ?? 0) : cursor.end
     const fillers =
-      cursor.end > this.state().logStartOffset
-        ? `. Consumers can read fillers until you delete the records below offset ${cursor.end} (kafka-delete-records.sh)`
+      end > this.state().logStartOffset
+        ? `. Consumers can read fillers until you delete the records below offset ${end} (kafka-delete-records.sh)`
         : ''
     return `the destination refused to move the log to the source's start offset: ${messageOf(error)}${fillers}`
   }
@@ -441,9 +444,17 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     await cursor.load(supervisor?.signal)
     if (cursor.facts.get('finished')) throw new Error('the mirror has been stopped')
     await cursor.locate()
-    const pending = await this.#options.startFill.pending(cursor)
+    const pending = cursor.facts.get('startOffset')
     if (pending !== undefined)
       await this.#completeStart(pending, supervisor?.signal, await supervisor?.sourceStartAt(pending))
+    try {
+      const fillersEnd = await returnedFillersEnd(cursor)
+      if (fillersEnd !== undefined) await this.#deleteBelow(fillersEnd, { reason: 'fillers', fillersEnd })
+    } catch (error) {
+      // The next attempt must not skip this step.
+      cursor.forgetPosition()
+      throw error
+    }
     const fromOffset = this.#uncomparedFrom()
     if (fromOffset !== undefined && supervisor)
       try {

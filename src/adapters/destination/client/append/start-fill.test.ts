@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isControl } from '../../../../kafka/protocol/batches/batch-header.ts'
+import { buildBatch } from '../../../../kafka/protocol/batches/build-batch.ts'
 import { TOPIC_ID } from './fakes/fake-kafka.ts'
-import { MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
+import { type FakeNode, MirrorFixture, REQUEST_TIMEOUT_MS } from './fakes/mirror-fixture.ts'
 
 function startingAt(startOffset: number) {
   const fixture = new MirrorFixture()
@@ -118,22 +119,62 @@ async function afterPowerLoss(keptEnd: number) {
   return { fixture, log, node }
 }
 
-for (const [name, keptEnd] of [
-  ['the deletion', 72],
-  ['the deletion and the end of the fill', 64],
-] as const)
-  test(`the fillers are deleted again if the brokers have lost ${name}`, async () => {
-    const { fixture, log, node } = await afterPowerLoss(keptEnd)
-    assert.deepEqual([log.logStart, log.logEnd], [0, keptEnd])
-    await fixture.until(() => log.logStart === 70)
-    await fixture.caughtUp(node)
-    fixture.assertExact()
-  })
+async function stop(fixture: MirrorFixture, node: FakeNode) {
+  node.mirroring.abort()
+  for (let attempts = 0; attempts < 10; attempts++) {
+    const finished = await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 })).catch(() => undefined)
+    if (finished) return finished
+  }
+  assert.fail('the stop does not complete')
+}
+
+test('fillers whose deletion the brokers have lost are deleted again, also if the first attempts are refused', async () => {
+  const { fixture, log } = await afterPowerLoss(72)
+  const { cleanupPolicy } = log
+  log.cleanupPolicy = 'compact'
+  await fixture.clock.advance(10_000)
+  assert.equal(log.logStart, 0)
+  log.cleanupPolicy = cleanupPolicy
+  await fixture.until(() => log.logStart > 0)
+  assert.equal(log.logStart, 70)
+  fixture.assertExact()
+})
+
+test('a fill whose end the brokers have lost is deleted, and nothing above what they have kept', async () => {
+  const { fixture, log, node } = await afterPowerLoss(64)
+  await fixture.until(() => log.logStart > 0)
+  assert.deepEqual([log.logStart, log.logEnd], [64, 64])
+  const record = { timestamp: BigInt(fixture.clock.nowMs()), key: null, value: Buffer.from('x') }
+  await fixture.result(
+    Promise.resolve(
+      node.logs[0]?.append(buildBatch({ baseOffset: 64, records: [record] }), {
+        expectedEndOffset: 64,
+        nextOffset: 65,
+      }),
+    ),
+  )
+  await stop(fixture, node)
+  assert.deepEqual([log.logStart, log.logEnd], [64, 65])
+})
 
 test('a stop deletes the fillers whose deletion the brokers have lost', async () => {
   const { fixture, log, node } = await afterPowerLoss(72)
-  node.mirroring.abort()
-  const finish = () => fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 })).catch(() => undefined)
-  for (let attempts = 0; !(await finish()); attempts++) assert(attempts < 10, 'the stop does not complete')
-  assert.equal(log.logStart, 70)
+  assert.deepEqual([(await stop(fixture, node)).damage, log.logStart], [undefined, 70])
+})
+
+test('a stop that may not delete the returned fillers names their end, not that of the records', async () => {
+  const { fixture, log, node } = await afterPowerLoss(72)
+  log.cleanupPolicy = 'compact'
+  assert.match((await stop(fixture, node)).damage ?? '', /delete the records below offset 70 /)
+})
+
+test('the end of a fill does not apply after an adoption by release 0.5.0, which removes only the producer', async () => {
+  const { fixture, log, node } = await afterPowerLoss(64)
+  fixture.kill(node)
+  for (let count = 0; count < 3; count++) fixture.writeForeign()
+  fixture.stored.delete(`append/${TOPIC_ID}/0/producer`)
+  fixture.stored.set(`append/${TOPIC_ID}/0/adopted`, Buffer.from(JSON.stringify({ endOffset: 67, sinceMs: 1 })))
+  const next = fixture.assign()
+  await stop(fixture, next)
+  assert.deepEqual([log.logStart, log.logEnd], [0, 67])
 })

@@ -47,6 +47,23 @@ function datesOf({ sourceTimestamp, mayPrecedeMarker, config }: Fill): { timesta
   return { timestamp: 0, isFirstUndated: isLasting }
 }
 
+const saveFilled = ({ facts }: LogCursor, endOffset: number): Promise<void> =>
+  facts.save('filled', { endOffset, producerId: facts.get('producer')?.id ?? '' })
+
+/**
+ * The end of the deleted fillers that are in the log again, if there are any. A broker stores its log start offset only
+ * once a minute, so a crash of all replicas can undo a deletion. Call it before each write from a new position.
+ */
+export async function returnedFillersEnd(cursor: LogCursor): Promise<number | undefined> {
+  const { facts, log, end } = cursor
+  const filled = facts.get('filled')
+  if (!filled || filled.producerId !== facts.get('producer')?.id) return undefined
+  // Records may take the place of fillers that the crash has lost.
+  if (end < filled.endOffset) await saveFilled(cursor, end)
+  const fillersEnd = Math.min(end, filled.endOffset)
+  return log.logStartOffset < fillersEnd ? fillersEnd : undefined
+}
+
 export class StartFill {
   readonly #pace: BrokerPace
   /** By record count, which is a power of two. */
@@ -64,17 +81,6 @@ export class StartFill {
     await cursor.facts.save('startOffset', offset)
   }
 
-  /**
-   * The end of the fill that must be completed, if there is one. A broker stores its log start offset only once a minute,
-   * so a crash of all replicas can undo the deletion of the fillers.
-   */
-  async pending({ facts, log }: LogCursor): Promise<number | undefined> {
-    const fillersEnd = facts.get('fillersEnd') ?? 0
-    if (facts.get('startOffset') === undefined && log.logStartOffset < fillersEnd)
-      await facts.save('startOffset', fillersEnd)
-    return facts.get('startOffset')
-  }
-
   async complete(cursor: LogCursor, fill: Fill): Promise<void> {
     const { offset, signal } = fill
     const evidence = { reason: 'fillers', fillersEnd: offset } as const
@@ -87,7 +93,7 @@ export class StartFill {
         await cursor.deleteBelow(cursor.end - 1, evidence)
     }
     await cursor.deleteBelow(offset, evidence)
-    await cursor.facts.save('fillersEnd', offset)
+    await saveFilled(cursor, offset)
     await cursor.facts.remove('startOffset')
   }
 

@@ -15,8 +15,8 @@ interface Facts {
   readonly markers: { readonly id: string; readonly epoch: number }
   /** Present while fillers below this offset are written and deleted. */
   readonly startOffset: number
-  /** The log start offset after the last fill. */
-  readonly fillersEnd: number
+  /** The end of the last fill. It applies only to this producer, because an adoption by release 0.5.0 leaves it. */
+  readonly filled: { readonly endOffset: number; readonly producerId: string }
   /** The operator expects fillers. That lasts until the partition follows its source, and may have consumers. */
   readonly acceptsFillers: true
   /** Tombstones may fill gaps below this offset. */
@@ -34,7 +34,7 @@ interface Facts {
 const OF_MIRROR = [
   'producer',
   'startOffset',
-  'fillersEnd',
+  'filled',
   'acceptsFillers',
   'tombstonesEnd',
   'damage',
