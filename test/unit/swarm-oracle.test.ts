@@ -62,3 +62,25 @@ test('a deleted marker excuses a search only until an audit has seen that its se
   deepEqual(twoAudits(2), [[], []])
   deepEqual(twoAudits(3), [[], ['search']])
 })
+
+// Seed 959695328, with 25 histories in client mode.
+test('fillers may end an early search only before a marker, with a short segment.ms, and while they are stored', () => {
+  const searched = ({ segmentMs = '2000', outcome = 'aborted', time = 2, base = 0 }) => {
+    const seen = evidence('client', 3)
+    const ledger = new Map([...seen.ledger].filter(([offset]) => offset >= 3))
+    ledger.set(3, { ...ledger.get(3), transaction: { outcome } } as never)
+    const rows = (outcome === 'aborted' ? [4] : [3, 4]).map(rowAt)
+    return findingNothing({
+      ...seen,
+      ledger,
+      history: { ...seen.history, mirrorConfigs: { 'segment.ms': segmentMs } },
+      past: { ...seen.past, base },
+      mirror: { ...seen.mirror, rows },
+      replicas: new Map([[1, { base, end: 5, rows }]]),
+      times: [time],
+    })
+  }
+  deepEqual(searched({}), [])
+  for (const other of [{ segmentMs: '3600000' }, { outcome: 'committed' }, { time: 1003 }, { base: 3 }])
+    deepEqual(searched(other), ['search'])
+})

@@ -216,6 +216,19 @@ function storesDeletedMarker(seen: Evidence): boolean {
   return false
 }
 
+/**
+ * If client mode's first offset after its fillers gets a marker, a short `segment.ms` leaves them in a segment of their
+ * own. That ends the searches for a time before the source's first record, until the broker removes it.
+ */
+function storesFillerSegment(seen: Evidence, time: number): boolean {
+  const { mode, history, ledger, mirror, past } = seen
+  const segmentMs = history.mirrorConfigs['segment.ms'] ?? history.configs['segment.ms']
+  const [offset, first] = ledger.entries().next().value ?? []
+  const beginsWithMarker = offset === mirror.start && first?.transaction.outcome === 'aborted' && time < first.timestamp
+  const isStored = Math.min(past.base ?? 0, lowestBase(seen)) < mirror.start
+  return mode === 'client' && Number(segmentMs) < 3_600_000 && beginsWithMarker && isStored
+}
+
 /** Like the source, a search returns the first record at or after its time, or a marker or removable record before it. */
 function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Generator<Finding> {
   const { ledger, mirror, times } = seen
@@ -228,6 +241,7 @@ function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Gen
       seen.isLedByKafka &&
       (policyOf(seen).includes('compact') ||
         storesDeletedMarker(seen) ||
+        storesFillerSegment(seen, time) ||
         ledger.entries().some(([at, one]) => at < mirror.start && one.timestamp >= time))
     const isLate = first !== undefined && (found < 0 ? !isBlind : found > first)
     if (isLate || (read.get(found) ?? time) < time)
