@@ -32,7 +32,7 @@ import { sourceStartAt } from './partition/source-start.ts'
 import type { TransactionalIds } from './partition/transactional-ids.ts'
 import type { RecoveryLimits } from './recovery-limits.ts'
 import { TopicRules } from './topic-rules.ts'
-import { type FetchWarnings, TransientErrors } from './transient-errors.ts'
+import { blockedReason, type FetchWarnings, TransientErrors } from './transient-errors.ts'
 
 export interface MirrorTopicOptions {
   readonly record: MirrorRecord
@@ -197,12 +197,29 @@ export class MirrorTopic {
       fetcher: source.fetcher,
       openLog: () => destination.appender.open(record.topicId, partition),
       sink: (log, signal) => this.#sink(metrics, log, signal),
-      compareTail: (log, fromOffset, signal) => divergenceFrom(this.#copies(partition, log, signal), fromOffset),
+      compareTail: (log, fromOffset, signal) =>
+        this.#compareTail(this.#copies(partition, log, signal), fromOffset, signal),
       sourceStartAt: (offset, signal) => sourceStartAt({ source, sourceTopic, partition, signal }, offset),
       fail: (failure, signal) => this.#fail([partition], failure, signal),
       clock,
       random,
     })
+  }
+
+  /** No fetch runs until this has passed, so it must report a deleted, recreated or denied source topic itself. */
+  async #compareTail(copies: AuditedCopies, fromOffset: number, signal: AbortSignal): Promise<string | undefined> {
+    const reportTopic = async (cause?: unknown): Promise<void> => {
+      const error = await this.#transientErrors.diagnose(copies.partition, signal, cause)
+      if (!error) return
+      await this.#owner(signal).onTransientError(error)
+      throw new Error(blockedReason(error))
+    }
+    const difference = await divergenceFrom(copies, fromOffset).catch(async cause => {
+      await reportTopic(cause)
+      throw cause
+    })
+    if (difference !== undefined) await reportTopic()
+    return difference
   }
 
   #sink(metrics: PartitionMetrics, log: MirrorLog, signal: AbortSignal): MirrorPartition {

@@ -7,10 +7,12 @@ import { WakeLoop } from '../../core/async/wake-loop.ts'
 import { messageOf } from '../../core/errors.ts'
 import { LimitedWarning } from '../../core/limited-warning.ts'
 import type { Logger } from '../../core/logger.ts'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
 import type { SourceCluster, TransientFetchError } from '../ports/index.ts'
 import type { MirrorChanges, MirrorId } from '../state/mirror-changes.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { MirrorTopicError } from '../state/records/mirror-topic-state.ts'
+import { isSameTopicId } from './partition/topic-identity.ts'
 
 /** A failure of the whole topic at the source, which is retried for a time. */
 export type TransientTopicError = Extract<
@@ -117,6 +119,22 @@ export class TransientErrors {
     if (lastedMs < this.#options.retryTimeoutMs()) return undefined
     if (!(await this.#isConfirmed(error.kind, signal))) return undefined
     return { error: errors[error.kind], reason: `${causeOf(error)} (retried for ${Math.round(lastedMs / 1000)} s)` }
+  }
+
+  /**
+   * The error that a fetch would report, for a read that has failed with `cause` or has found other records. Undefined if
+   * the topic is not the reason.
+   */
+  async diagnose(partition: number, signal: AbortSignal, cause?: unknown): Promise<TransientTopicError | undefined> {
+    const failure = cause instanceof SourceError ? cause.failure : undefined
+    if (failure === 'authorization') return { kind: 'authorization', message: messageOf(cause) }
+    if (cause !== undefined && failure !== 'unknown-topic') return undefined
+    const { sourceTopic, sourceTopicId: expected } = this.#options.record
+    const [topic] = await this.#options.source.describeTopics([sourceTopic], signal)
+    if (!topic) return { kind: 'topic-missing', message: `the source has no topic ${sourceTopic}` }
+    if (!isSameTopicId(topic.topicId, expected)) return { kind: 'topic-id-changed', expected, found: topic.topicId }
+    if (partition < topic.partitions.length) return undefined
+    return { kind: 'partition-missing', message: `topic ${sourceTopic} has no partition ${partition}` }
   }
 
   /** A successful fetch of this partition clears the errors. */

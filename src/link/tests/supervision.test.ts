@@ -1,6 +1,7 @@
 /** What the engine offers to a log whose writes take long or can be misplaced. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { LogSupervisor } from '../ports/index.ts'
 
@@ -71,3 +72,29 @@ test("a tail is compared with the source, once the source's transactions have en
   source.openSince = undefined
   equal(await supervisor.compareTail(0), undefined)
 })
+
+// After a restart in client mode, the mirror stayed blocked for ever, and its reason named no remedy.
+for (const [name, failure, reason, error] of [
+  ['deleted', 'unknown-topic', /has no topic orders\. If the topic was deleted/, 'SOURCE_TOPIC_MAY_BE_DELETED'],
+  ['recreated', undefined, /deleted and recreated\. If this persists/, 'SOURCE_TOPIC_ID_CHANGED'],
+  ['denied', 'authorization', /refused\. Grant the link's principal READ/, 'AUTHORIZATION_ERROR'],
+] as const)
+  test(`the comparison of a tail reports a ${name} source topic as a fetch would, and fails the mirror in time`, async t => {
+    const { fixture, supervisor, view } = await supervised(t)
+    const { source, clock } = fixture
+    source.stalled.add('orders')
+    if (name !== 'denied') source.topics.delete('orders')
+    if (name === 'recreated') source.addTopic('orders', 1)
+    const compare = () => {
+      source.afterListOffsets = () => {
+        if (failure) throw new SourceError(failure, 'refused')
+      }
+      return rejects(supervisor.compareTail(0), reason)
+    }
+    await compare()
+    equal(view().status, 'ACTIVE')
+    await clock.advance(300_000)
+    await compare()
+    await fixture.settle()
+    deepEqual([view().status, view().error], ['FAILED', error])
+  })
