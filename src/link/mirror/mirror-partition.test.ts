@@ -43,6 +43,7 @@ function lagging(stored: readonly (typeof OLD)[]) {
       incident: async () => {},
       onDelayed: () => {},
     },
+    topicErrors: { diagnose: async () => undefined },
     settings: () => ({ truncationPolicy: 'fail' }),
     clock: new ManualClock(),
     random: seededRandom(1),

@@ -82,7 +82,7 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   /** Applies while the topic is a progress topic. */
   readonly gate: ProgressGate
   readonly owner: PartitionOwner
-  readonly topicErrors: Pick<TransientErrors, 'onResponse'>
+  readonly topicErrors: Pick<TransientErrors, 'onResponse' | 'diagnose'>
   readonly suspensions: Suspensions
   /** True if the mirror deletes what the source has deleted. */
   readonly followsLogStart: () => boolean
@@ -560,9 +560,12 @@ export class MirrorPartition implements FetchSink {
     const { logger, metrics } = this.#options
     this.#forgetChecks()
     const reason = `the source was truncated: ${divergence}`
-    const truncation = this.#truncation
-    if (!truncation) return this.#failedByTruncation(reason)
     try {
+      const topicError = await this.#topicError()
+      if (topicError)
+        return (await this.onTransientError(topicError)) === 'stop' ? 'stop' : { retryAfterMs: this.#backOff() }
+      const truncation = this.#truncation
+      if (!truncation) return this.#failedByTruncation(reason)
       const done = await truncateToSource(truncation, reason)
       // The source may have records below the old fetch offset again. If not, it returns OFFSET_OUT_OF_RANGE.
       this.#fetchFrom = 0
@@ -583,7 +586,19 @@ export class MirrorPartition implements FetchSink {
   get #truncation(): TruncationParts | undefined {
     const { truncate, settings } = this.#options
     const policy = settings().truncationPolicy
-    return truncate && policy === 'truncate' ? { ...this.#repairParts, truncate, policy } : undefined
+    if (!truncate || policy !== 'truncate') return undefined
+    const truncateIfSameTopic: typeof truncate = async (offset, evidence) => {
+      const topicError = await this.#topicError()
+      if (topicError) throw new Error(blockedReason(topicError))
+      return await truncate(offset, evidence)
+    }
+    return { ...this.#repairParts, truncate: truncateIfSameTopic, policy }
+  }
+
+  /** The requests that find a divergence name the topic, so a recreated one would look like a truncation. */
+  #topicError(): Promise<TransientTopicError | undefined> {
+    const { topicErrors, metrics, copies } = this.#options
+    return topicErrors.diagnose(metrics.partition, copies.signal)
   }
 
   get #repairParts(): RepairParts {

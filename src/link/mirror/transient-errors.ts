@@ -125,7 +125,7 @@ export class TransientErrors {
    * The error that a fetch would report, for a read that has failed with `cause` or has found other records. Undefined if
    * the topic is not the reason.
    */
-  async diagnose(partition: number, signal: AbortSignal, cause?: unknown): Promise<TransientTopicError | undefined> {
+  async diagnose(partition: number, signal?: AbortSignal, cause?: unknown): Promise<TransientTopicError | undefined> {
     const failure = cause instanceof SourceError ? cause.failure : undefined
     if (failure === 'authorization') return { kind: 'authorization', message: messageOf(cause) }
     if (cause !== undefined && failure !== 'unknown-topic') return undefined

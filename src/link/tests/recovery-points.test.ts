@@ -133,7 +133,7 @@ test('the last known lag of a failed mirror is reported as outdated', async () =
   const fixture = await RecoveryFixture.start()
   fixture.source.topics.delete('orders')
   fixture.source.addTopic('orders', 1)
-  await fixture.pass(65)
+  await fixture.pass(365)
   equal(fixture.engine.describeMirror('west', 'orders').status, 'FAILED')
   match(warnings(await fixture.failOver({ validateOnly: true })), /has failed, so the last known lag omits/)
 })

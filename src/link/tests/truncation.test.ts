@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { TransientErrors } from '../mirror/transient-errors.ts'
 
 async function mirroring(policy: 'fail' | 'truncate' = 'truncate', more: Record<string, string> = {}) {
   const fixture = new EngineFixture({ canTruncate: true })
@@ -36,6 +37,32 @@ test('a truncated tail is cut to the common point, reported, and what the source
   equal(fixture.engine.incidentCounts().get('truncation'), 1)
   await fixture.engine.stop()
 })
+
+// The fetcher keeps the route of a partition that backs off, and these requests name the topic.
+for (const [policy, requests] of [
+  ['truncate', 0],
+  ['truncate', 1],
+  ['fail', 0],
+] as const)
+  test(`a source topic that is recreated after ${requests} checks of its id is no truncation (policy ${policy})`, async t => {
+    const { fixture, source, log, view } = await mirroring(policy)
+    t.after(() => fixture.engine.stop())
+    source.append(batchAt(0, 10), batchAt(10, 10))
+    await fixture.mirrorAll()
+    const { diagnose } = TransientErrors.prototype
+    let count = 0
+    t.mock.method(TransientErrors.prototype, 'diagnose', function (this: TransientErrors, partition: number) {
+      if (count++ === requests) {
+        fixture.source.topics.delete('orders')
+        fixture.source.addTopic('orders', 1).partitions[0]?.append(batchAt(0, 10))
+      }
+      return diagnose.call(this, partition)
+    })
+    source.truncateTo(10)
+    await fixture.mirrorAll(3)
+    deepEqual([log.logEndOffset, view().status], [20, 'ACTIVE'])
+    match(view().health.reasons[0]?.message ?? '', /deleted and recreated/)
+  })
 
 // Another broker led for so short that nobody stopped mirroring: the next batch came behind its marker, one offset too
 // far.
