@@ -32,6 +32,11 @@ export class LeaderLog {
     return this.#options.topics.config(this.topicId, 'cleanup.policy')?.includes('compact') === true
   }
 
+  /** The leader epoch in the cached metadata, or -1. */
+  get routeEpoch(): number {
+    return this.#options.topics.routeOf(this.topicId, this.partition)?.leaderEpoch ?? -1
+  }
+
   get logStartOffset(): number {
     return this.#logStartOffset
   }

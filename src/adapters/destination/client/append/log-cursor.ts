@@ -75,6 +75,8 @@ interface Run {
   sentEnd: number
   isLost: boolean
   isGuarded: boolean
+  /** The offset in the first response that names another offset than the batch's. */
+  wrongOffset: number | undefined
 }
 
 interface SentBatch extends ProduceItem {
@@ -150,6 +152,11 @@ export class LogCursor {
   /** True if `load` and `locate` would do nothing. */
   get isCurrent(): boolean {
     return this.isLocated && !this.#isOutdated()
+  }
+
+  /** A Produce request has no leader epoch, so it can succeed at a leader that has restarted since the position was read. */
+  get hasNewEpoch(): boolean {
+    return 'target' in this.#position && this.log.routeEpoch > this.#position.target.leaderEpoch
   }
 
   get leader(): number {
@@ -333,6 +340,7 @@ export class LogCursor {
       sentEnd: this.#end,
       isLost: false,
       isGuarded: this.#isGuarded(),
+      wrongOffset: undefined,
     }
   }
 
@@ -365,7 +373,7 @@ export class LogCursor {
       run.sentEnd = batch.baseOffset + batch.count
     },
     resolve: (result, { run, batch, ended }) => {
-      run.cursor.#acknowledge(batch, result, run.errors)
+      run.cursor.#acknowledge(batch, result, run)
       ended()
     },
     reject: (error, { run, batch, ended }) => {
@@ -376,13 +384,23 @@ export class LogCursor {
   }
 
   /** Undefined if the run has succeeded. */
-  #endRun({ target, errors, isLost, isGuarded, sentEnd }: Run): Promise<never> | undefined {
+  #endRun({ target, errors, isLost, isGuarded, sentEnd, wrongOffset }: Run): Promise<never> | undefined {
     if (isLost) this.#late.lost(sentEnd, isGuarded ? 'batches' : 'unguarded')
     this.#endWrite()
     if (errors.length === 0) return undefined
     this.#markUnconfirmed(target)
     const damage = errors.find(error => error instanceof LogDamaged)
-    return damage ? this.#stored(damage).then(stored => Promise.reject(stored)) : Promise.reject(errors[0])
+    return damage ? this.#misplaced(damage, wrongOffset) : Promise.reject(errors[0])
+  }
+
+  /**
+   * A restarted leader can recall a producer that it had expired, and take a batch for the repetition of a deleted
+   * filler. If that filler has no timestamp, only the log start offset shows that nothing was appended there.
+   */
+  async #misplaced(damage: LogDamaged, offset = Number.POSITIVE_INFINITY): Promise<never> {
+    if (offset < this.log.logStartOffset && offset < (await this.log.refresh()).logStartOffset)
+      throw new Error(`the leader has taken a batch for the repetition of the deleted offset ${offset}`)
+    throw await this.#stored(damage)
   }
 
   /** Throws unless this node may fill the gap at the position now. */
@@ -494,11 +512,13 @@ export class LogCursor {
     if (fromOffset < logEndOffset) this.uncomparedFrom = Math.min(fromOffset, this.uncomparedFrom ?? fromOffset)
   }
 
-  #acknowledge(batch: BatchWrite, { baseOffset, isDuplicate }: Produced, errors: unknown[]): void {
+  #acknowledge(batch: BatchWrite, { baseOffset, isDuplicate }: Produced, run: Run): void {
+    const { errors } = run
     const lastOffset = batch.baseOffset + batch.count - 1
     // The leader compares only sequences. The batch that it has may hold other records.
     if (isDuplicate) errors.push(new Error(`an earlier request has appended offsets ${baseOffset} and later`))
     else if (baseOffset !== batch.baseOffset) {
+      run.wrongOffset ??= baseOffset
       const cause =
         baseOffset > batch.baseOffset
           ? `another client or a delayed request has written offsets ${batch.baseOffset} to ${baseOffset - 1}`

@@ -317,14 +317,18 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     return membership.hasLease() ? undefined : Math.ceil(membership.leaseMs / 2)
   }
 
-  /** Checks an idle log for foreign writes. The next append meets a transient error again, and reports it. */
+  /**
+   * Checks an idle log for foreign writes, and a log with a new leader epoch for returned fillers. The next append meets
+   * a transient error again, and reports it.
+   */
   poll(): void {
     const cursor = this.#cursor
     if (this.#supervisor?.signal.aborted !== false) return
     const isIdle = this.#queue.length === 0 && cursor.end === this.#polledEnd
     this.#polledEnd = cursor.end
-    if (isIdle)
+    if (isIdle || cursor.hasNewEpoch)
       this.#supervised(async supervisor => {
+        if (cursor.hasNewEpoch) cursor.forgetPosition()
         if (cursor.isLocated) await cursor.poll()
         if (!this.#isPrepared(supervisor)) await this.#prepare(supervisor)
       }).catch(() => {})
@@ -384,7 +388,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     if (pending === undefined) {
       const fillersEnd = await returnedFillersEnd(cursor)
       if (fillersEnd !== undefined) await cursor.deleteBelow(fillersEnd, { reason: 'fillers', fillersEnd })
-      if (cursor.end > 0 || startOffset === 0) return
+      if (cursor.end >= startOffset || !cursor.log.state().isEmpty) return
       await this.#options.startFill.begin(cursor, startOffset)
       return await this.#completeStart(startOffset, signal)
     }

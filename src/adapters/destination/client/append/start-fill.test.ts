@@ -119,10 +119,10 @@ async function afterPowerLoss(keptEnd: number) {
   return { fixture, log, node }
 }
 
-async function stop(fixture: MirrorFixture, node: FakeNode) {
+async function stop(fixture: MirrorFixture, node: FakeNode, startOffset = 0) {
   node.mirroring.abort()
   for (let attempts = 0; attempts < 10; attempts++) {
-    const finished = await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 })).catch(() => undefined)
+    const finished = await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset })).catch(() => undefined)
     if (finished) return finished
   }
   assert.fail('the stop does not complete')
@@ -162,6 +162,22 @@ test('a stop deletes the fillers whose deletion the brokers have lost', async ()
   assert.deepEqual([(await stop(fixture, node)).damage, log.logStart], [undefined, 70])
 })
 
+test('returned fillers are deleted in a busy partition, of which no request has failed', async () => {
+  const { fixture, log, node } = await afterPowerLoss(72)
+  // This reads the metadata, as a node does every few seconds.
+  await fixture.result(node.appender.openForReading(TOPIC_ID, 0))
+  for (let count = 0; count < 20; count++) {
+    fixture.produce('r')
+    await fixture.clock.advance(500)
+  }
+  assert.deepEqual([log.logStart, log.logEnd, fixture.retries], [70, 92, []])
+})
+
+test("a stop completes a fill whose end the brokers have lost, up to the mirror's start offset", async () => {
+  const { fixture, log, node } = await afterPowerLoss(64)
+  assert.deepEqual([(await stop(fixture, node, 70)).endOffset, log.logStart, log.logEnd], [70, 70, 70])
+})
+
 test('a stop that may not delete the returned fillers names their end, not that of the records', async () => {
   const { fixture, log, node } = await afterPowerLoss(72)
   log.cleanupPolicy = 'compact'
@@ -177,4 +193,22 @@ test('the end of a fill does not apply after an adoption by release 0.5.0, which
   const next = fixture.assign()
   await stop(fixture, next)
   assert.deepEqual([log.logStart, log.logEnd], [0, 67])
+})
+
+test('a batch that the leader takes for the repetition of a deleted filler is sent again', async () => {
+  const fixture = new MirrorFixture()
+  const log = fixture.kafka.partition(0)
+  fixture.startOffset = 1
+  const first = fixture.assign()
+  await fixture.caughtUp(first)
+  fixture.kill(first)
+  const expired = [...log.producers]
+  log.producers.clear()
+  const node = fixture.assign()
+  await fixture.caughtUp(node)
+  for (const [id, state] of expired) log.producers.set(id, state)
+  fixture.produce('r')
+  await fixture.caughtUp(node)
+  fixture.assertExact()
+  assert.match(fixture.retries.join(), /repetition of the deleted offset 0/)
 })
