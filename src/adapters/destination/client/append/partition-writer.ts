@@ -454,22 +454,15 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     try {
       const fillersEnd = await returnedFillersEnd(cursor)
       if (fillersEnd !== undefined) await this.#deleteBelow(fillersEnd, { reason: 'fillers', fillersEnd })
+      const fromOffset = this.#uncomparedFrom()
+      const difference = fromOffset === undefined || !supervisor ? undefined : await supervisor.compareTail(fromOffset)
+      if (difference !== undefined)
+        throw damageOf(`the end of the mirror, from offset ${fromOffset} on, differs from the source: ${difference}`)
     } catch (error) {
-      // The next attempt must not skip this step.
+      // The next attempt must repeat both steps, with a new log start offset: the operator may have deleted records.
       cursor.forgetPosition()
       throw error
     }
-    const fromOffset = this.#uncomparedFrom()
-    if (fromOffset !== undefined && supervisor)
-      try {
-        const difference = await supervisor.compareTail(fromOffset)
-        if (difference !== undefined)
-          throw damageOf(`the end of the mirror, from offset ${fromOffset} on, differs from the source: ${difference}`)
-      } catch (error) {
-        // The operator may delete the records before the next attempt, which must then read the log start offset again.
-        cursor.forgetPosition()
-        throw error
-      }
     if (supervisor) cursor.uncomparedFrom = undefined
   }
 
