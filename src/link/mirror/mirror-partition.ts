@@ -587,12 +587,11 @@ export class MirrorPartition implements FetchSink {
     const { truncate, settings } = this.#options
     const policy = settings().truncationPolicy
     if (!truncate || policy !== 'truncate') return undefined
-    const truncateIfSameTopic: typeof truncate = async (offset, evidence) => {
+    const assertSameTopic = async (): Promise<void> => {
       const topicError = await this.#topicError()
       if (topicError) throw new Error(blockedReason(topicError))
-      return await truncate(offset, evidence)
     }
-    return { ...this.#repairParts, truncate: truncateIfSameTopic, policy }
+    return { ...this.#repairParts, truncate, policy, assertSameTopic }
   }
 
   /** The requests that find a divergence name the topic, so a recreated one would look like a truncation. */

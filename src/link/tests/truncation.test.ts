@@ -62,6 +62,7 @@ for (const [policy, requests] of [
     await fixture.mirrorAll(3)
     deepEqual([log.logEndOffset, view().status], [20, 'ACTIVE'])
     match(view().health.reasons[0]?.message ?? '', /deleted and recreated/)
+    equal(fixture.engine.incidentCounts().get('truncation') ?? 0, 0)
   })
 
 // Another broker led for so short that nobody stopped mirroring: the next batch came behind its marker, one offset too

@@ -169,6 +169,22 @@ test('without OffsetForLeaderEpoch, batches are compared before the first fetch 
   await until(() => sink.comparedAt.includes(12))
 })
 
+test('a source that was seen to end below the mirror is compared again after a pause, although it has grown', async t => {
+  const { kafka, source, until } = await startBench(t)
+  kafka.missingApis.add(23)
+  kafka.addTopic('orders', [1])
+  kafka.append('orders', 0, 5)
+  const sink = new FakeSink({ offset: 8, lastSourceEpoch: 4 })
+  sink.decide = about => {
+    if (typeof about !== 'object') return 'continue'
+    kafka.append('orders', 0, 7)
+    return { retryAfterMs: 100 }
+  }
+  source.fetcher.start('orders', 0, sink)
+  await until(() => sink.offset === 12)
+  assert.deepEqual(sink.comparedAt, [8, 8])
+})
+
 test('batches are compared if the mirrored batches carry no epoch', async t => {
   const { kafka, source, until } = await startBench(t)
   kafka.addTopic('orders', [1])

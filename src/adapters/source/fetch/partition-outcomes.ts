@@ -118,6 +118,8 @@ export class PartitionOutcomes {
       const error = await this.#rangeError(partition, fetchOffset)
       if (partition.isStopped) return undefined
       if (!error) return 'continue'
+      // The source may grow past the mirror's end before the sink has acted on its truncation.
+      if (error.kind === 'offset-out-of-range' && error.latest < fetchOffset) partition.checkedFor = undefined
       partition.awaitsResponse = true
       const decision: SinkDecision = await partition.sink.onTransientError(error)
       moved = partition.sink.position().offset !== fetchOffset

@@ -26,6 +26,8 @@ export interface TruncationParts extends RepairParts {
   readonly truncate: (offset: number, evidence: TruncationEvidence) => Promise<void>
   /** The link's `mirror.unclean.truncation.policy`. */
   readonly policy: 'truncate'
+  /** Rejects if the source topic is no longer the one that was mirrored. */
+  readonly assertSameTopic: () => Promise<void>
 }
 
 /**
@@ -119,7 +121,7 @@ export async function truncateToSource(
 
 /** Truncates the mirror to the end of the Kafka brokers' logs. The caller knows that the source has the rest. */
 export async function truncateToBrokers(
-  { truncate, ledger, report }: Omit<TruncationParts, 'policy'>,
+  { truncate, ledger, report }: RepairParts & Pick<TruncationParts, 'truncate'>,
   lost: LostRange,
 ): Promise<void> {
   await report('lost_replicas', `${lossText(lost)}. The mirror fetches everything from offset ${lost.from} on again`)
@@ -128,11 +130,12 @@ export async function truncateToBrokers(
 }
 
 export async function truncateReported(
-  { truncate, ledger, report }: TruncationParts,
+  { truncate, ledger, report, assertSameTopic }: TruncationParts,
   offset: number,
   evidence: TruncationEvidence,
   message: string,
 ): Promise<void> {
+  await assertSameTopic()
   await report('truncation', message)
   await truncate(offset, evidence)
   // The epochs go last. After a crash before the truncation is durable, they are what reveals the divergent tail.
