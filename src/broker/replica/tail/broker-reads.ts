@@ -10,8 +10,10 @@ import { BrokerError, hasErrorCode } from '../../../kafka/client/broker-error.ts
 import { explainEmptyFetch } from '../../../kafka/client/empty-fetch.ts'
 import {
   DEBUGGING_REPLICA,
+  EARLIEST,
   EARLIEST_LOCAL,
   type FoundRecord,
+  LATEST,
   type ProducerState,
 } from '../../../kafka/client/partition-requests.ts'
 import { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
@@ -94,22 +96,22 @@ export class BrokerReads {
   }
 
   /** ListOffsets for a timestamp, or for one of Kafka's special timestamps. */
-  find(replica: TailedReplica, timestamp: bigint, brokers = this.#holders(replica)): Promise<FoundRecord> {
-    const lookup = { topic: replica.topic, partition: replica.index, timestamp, replicaId: DEBUGGING_REPLICA }
-    return this.#atAny(replica, brokers, (broker, signal) => this.#options.client.findRecord(broker, lookup, signal))
+  find(replica: TailedReplica, timestamp: bigint, brokers?: readonly number[]): Promise<FoundRecord> {
+    const lookup = { topic: replica.topic, partition: replica.index, replicaId: DEBUGGING_REPLICA }
+    return this.#atAny(replica, brokers, async (broker, signal) => {
+      const list = (timestamp: bigint) => this.#options.client.findRecord(broker, { ...lookup, timestamp }, signal)
+      if (timestamp === EARLIEST) return await list(timestamp)
+      // After a restart or a truncation, a broker can lack dropped records. Its search would pass over them.
+      const fetchedEnd = replica.followerEnd?.(broker) ?? -1
+      const end = fetchedEnd >= 0 ? fetchedEnd : (await list(LATEST)).offset
+      if (end < replica.log.tail.startOffset) throw new Withheld(`its log ends at offset ${end}`)
+      return await list(timestamp)
+    })
   }
 
   producers(replica: TailedReplica, brokers: readonly number[]): Promise<ProducerState[]> {
     const { client } = this.#options
     return this.#atAny(replica, brokers, broker => client.producerStates(broker, replica.topic, replica.index))
-  }
-
-  /** Omits a broker that has restarted without some of the dropped records. Its search would pass over them. */
-  #holders(replica: TailedReplica): readonly number[] {
-    return this.brokersOf(replica).filter(id => {
-      const end = replica.followerEnd?.(id) ?? -1
-      return end < 0 || end >= replica.log.tail.startOffset
-    })
   }
 
   async #atAny<T>(

@@ -196,6 +196,19 @@ test('a standby that is elected before it has applied a truncation resigns, and 
   await cluster.close()
 })
 
+test('a search skips a broker that ends below the tail, also before the end of its log is known', async () => {
+  const mirror = await Mirror.start()
+  await mirror.append(100, dated)
+  await mirror.settle()
+  const short = mirror.replica(1) as FollowedPartition
+  await short.truncate(10, { reason: 'leader_log_end', leaderLogEnd: 10 }, short.position)
+  // A follower knows the ends of the brokers as little as a new leader does.
+  const { whole, log } = mirror.replica(1002)
+  ok(log.tail.startOffset > 20)
+  strictEqual((await mirror.done(whole.offsetForTimestamp(20n)))?.offset, 20)
+  await mirror.cluster.close()
+})
+
 // Kafka starts its replica fetchers before it registers, and so while its previous process is still in the ISR.
 test('a broker that restarts with a shorter log does not make the leader resign and lose its tail', async () => {
   for (const isRegistered of [false, true]) {
@@ -225,7 +238,7 @@ test('a search by time does not ask a broker that has restarted without some dro
   const broker = mirror.replica(1) as FollowedPartition
   await broker.truncate(10, { reason: 'leader_log_end', leaderLogEnd: 10 }, broker.position)
   leader.followerFetched({ replicaId: 1, brokerEpoch: -1, fetchOffset: 10 })
-  await rejects(mirror.done(leader.whole.offsetForTimestamp(20n)), /no Kafka broker is in sync/)
+  await rejects(mirror.done(leader.whole.offsetForTimestamp(20n)), /broker 1: its log ends at offset 10/)
   await cluster.close()
 })
 
