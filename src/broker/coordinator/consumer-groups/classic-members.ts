@@ -85,7 +85,7 @@ function commitJoin(
   const mayDowngrade = consumer.mayDowngrade && group.members.size <= membersMax
   if (replaced && replaced.classic === null && allClassic && mayDowngrade) {
     const classic = downgraded(group, { image: shard.context.image(), nowMs: shard.nowMs })
-    shard.becomeClassic(draft, { classic, rebalance: group.state !== 'Stable' })
+    shard.becomeClassic(draft, classic)
     return classic.group.generation
   }
   shard.commit(draft)

@@ -23,7 +23,7 @@ export interface ConsumerContext extends ModernContext<ConsumerGroup> {
   readonly classicGroups: Map<string, ClassicGroup>
   readonly settings: { readonly consumer: ConsumerGroupSettings; readonly membersMax: number }
   /** Serves a classic group that a consumer group has become. */
-  adopt(group: ClassicGroup, rebalance: boolean): void
+  adopt(group: ClassicGroup): void
 }
 
 export class ConsumerMembership extends ModernMembership<ConsumerGroup, ConsumerContext> {
@@ -68,7 +68,7 @@ export class ConsumerMembership extends ModernMembership<ConsumerGroup, Consumer
       : undefined
     const draft = new GroupDraft(group)
     if (classic) {
-      this.becomeClassic(draft, { classic, rebalance: true })
+      this.becomeClassic(draft, classic)
     } else {
       draft.removeMember(member)
       draft.bumpEpoch(context.image())
@@ -78,16 +78,13 @@ export class ConsumerMembership extends ModernMembership<ConsumerGroup, Consumer
   }
 
   /** Replaces the group of the draft. Throws CoordinatorError. */
-  becomeClassic(
-    draft: GroupDraft,
-    { classic, rebalance }: { classic: ReturnType<typeof downgraded>; rebalance: boolean },
-  ): void {
+  becomeClassic(draft: GroupDraft, classic: ReturnType<typeof downgraded>): void {
     const { context, timers } = this
     draft.removeAll()
     this.commit(draft, { after: [classic.record] })
     timers.cancelGroup(draft.group.id)
     context.groups.remove(draft.group.id)
-    context.adopt(classic.group, rebalance)
+    context.adopt(classic.group)
     context.logger.info('downgraded a consumer group to a classic group', { group: draft.group.id })
   }
 

@@ -25,6 +25,7 @@ export function downgraded(
 ): { readonly group: ClassicGroup; readonly record: StateRecord } {
   const classic = new ClassicGroup(group.id, { state: 'Stable', stateChangedMs: nowMs })
   classic.generation = group.epoch
+  classic.owesRebalance = without !== undefined || group.state !== 'Stable'
   for (const member of group.members.values()) if (member.id !== without) classic.add(classicMember(member))
   classic.protocolName = classic.selectProtocol()
   classic.noteSubscriptions()

@@ -112,5 +112,8 @@ async function run(seed: number): Promise<void> {
 }
 
 test('while groups change protocol under their members, no partition is owned twice, and all are assigned equally in the end', async () => {
-  await fc.assert(fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000_000 }), run), { numRuns: 5 })
+  await fc.assert(fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000_000 }), run), {
+    numRuns: 6,
+    examples: [[201_407_164]],
+  })
 })

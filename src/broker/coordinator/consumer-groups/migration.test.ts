@@ -103,11 +103,13 @@ test('the last consumer of the new protocol leaves: the others are a classic gro
   deepStrictEqual(listed(bench), ['classic PreparingRebalance'])
   strictEqual(bench.heartbeat(second), 'REBALANCE_IN_PROGRESS')
   const restarted = await bench.crash(seededRandom(1))
-  deepStrictEqual(listed(restarted), ['classic Stable'])
+  strictEqual(restarted.heartbeat(second), 'REBALANCE_IN_PROGRESS')
   const leader = memberOf(await join(restarted, { memberId: joined.memberId }))
   const given = new Map([[leader.memberId, assignment([0, 1])]])
   deepStrictEqual(await sync(restarted, leader, given), [0, 1])
-  await restarted.close()
+  const settled = await restarted.crash(seededRandom(1))
+  strictEqual(settled.heartbeat(leader), 'NONE')
+  await settled.close()
 })
 
 test('a static consumer of the classic protocol takes over from its last one of the new protocol, without a rebalance', async () => {

@@ -29,6 +29,8 @@ export class ClassicGroup {
   protocolType: string | undefined
   protocolName: string | undefined
   leaderId: string | undefined
+  /** Its assignment is incomplete, so it must rebalance as soon as it is served. Its record then names no leader. */
+  owesRebalance = false
   /** Wall-clock time of the last change of state; undefined for a group of an old record that did not say. */
   stateChangedMs: number | undefined
   /** Topics of all members when the generation began; undefined if the group does not say. */

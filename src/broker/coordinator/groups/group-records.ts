@@ -66,7 +66,7 @@ export function groupRecord(group: ClassicGroup, assignments: ReadonlyMap<string
     protocolType: group.protocolType ?? '',
     generation: group.generation,
     protocol: group.protocolName ?? null,
-    leader: group.leaderId ?? null,
+    leader: group.owesRebalance ? null : (group.leaderId ?? null),
     currentStateTimestamp: BigInt(group.stateChangedMs ?? -1),
     members: [...group.members.values()].map(member => ({
       memberId: member.id,
@@ -118,6 +118,7 @@ export function readGroup(id: string, bytes: Buffer): ClassicGroup {
   group.protocolType = value.protocolType === '' ? undefined : value.protocolType
   group.protocolName = protocol ?? undefined
   group.leaderId = value.leader ?? undefined
+  group.owesRebalance = value.leader === null && value.members.length > 0
   for (const member of value.members) group.add(readMember(value, member))
   group.noteSubscriptions()
   return group

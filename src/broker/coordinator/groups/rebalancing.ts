@@ -49,6 +49,8 @@ export class Rebalancing {
   resume(group: ClassicGroup): void {
     for (const member of group.members.values()) this.restartSession(group, member)
     if (group.members.size > this.settings.membersMax) this.prepare(group, 'the group is larger than group.max.size')
+    else if (group.owesRebalance) void this.prepare(group, 'the group was downgraded to the classic protocol')
+    group.owesRebalance = false
   }
 
   /** The member has `timeoutMs` (its session timeout) to be heard of again. */

@@ -58,7 +58,7 @@ export class ServedShard {
       refusal: records => this.refusal(records),
       settled: () => this.settled(),
       isTaken: id => this.state.shares.get(id) !== undefined || this.state.foreign.get(id) !== undefined,
-      adopt: (group, rebalance) => this.#adopt(group, rebalance),
+      adopt: group => this.#adopt(group),
     })
     this.shares = new ShareMembership({
       ...context,
@@ -174,11 +174,9 @@ export class ServedShard {
   }
 
   /** What a consumer group has become. */
-  #adopt(group: ClassicGroup, rebalance: boolean): void {
+  #adopt(group: ClassicGroup): void {
     this.state.groups.set(group.id, group)
     this.rebalancing.resume(group)
-    if (rebalance && group.state === 'Stable')
-      void this.rebalancing.prepare(group, 'the group was downgraded to the classic protocol')
   }
 
   /** Tombstones of everything that is known of the group. */
