@@ -104,13 +104,15 @@ export async function checkStopped(site: Site, mirror: Mirror, engine: Engine): 
     assert(lastFiller < mirror.log(partition).logStartOffset || mayShowFillers, `${source} has stopped with fillers`)
   }
   // The history of a mirror ends with its link.
-  if (!viewOf(engine, mirror)) return
+  const view = viewOf(engine, mirror)
+  if (!view) return
   const history = engine.describeHistory(LINK, name)
   for (const { reason } of history.filter(entry => entry.state === 'FAILED' && entry.previousState !== 'FAILED'))
     site.count(`failures by ${causeOf(site, mirror, reason).name}`)
   const reasons = history.map(({ reason }) => reason).join('\n')
   const admitsDamage = /Kafka cannot undo an append|was not compared with its source/.test(reasons)
-  assert(damage === undefined || admitsDamage, `${name} has stopped without a warning, although ${damage}`)
+  const isUnseen = mirror.isDamagedAfter(view.stopPoints)
+  assert(damage === undefined || admitsDamage || isUnseen, `${name} has stopped without a warning, although ${damage}`)
   // A release that is repeated after an interruption can set what its first attempt could not.
   for (const key of mirror.differingConfigs())
     assert(reasons.includes(key), `${name} has stopped without a warning about ${key}`)

@@ -12,6 +12,7 @@ import { recordsIn } from '../../../../src/kafka/protocol/batches/records-of.ts'
 import { ErrorCode, errorName } from '../../../../src/kafka/protocol/errors.ts'
 import { ProduceApi } from '../../../../src/kafka/protocol/messages/00-produce.ts'
 import { OffsetFetchApi } from '../../../../src/kafka/protocol/messages/09-offset-fetch.ts'
+import type { StopPoint } from '../../../../src/link/api/engine-api.ts'
 import type { Chronicle } from './chronicle.ts'
 import { ALTER_CLUSTER, APPLICATION, SYNCED_APPLICATION, TOPIC_PREFIX } from './destination-rules.ts'
 import { GROUP } from './plan.ts'
@@ -48,6 +49,7 @@ export class MirrorPartition {
   releasedAt: number | undefined
   /** The last offset that differs from the source, and how. */
   wrong: { readonly offset: number; readonly text: string } | undefined
+  firstWrongOffset: number | undefined
   /** A failover may end the log with markers, at offsets where the source has records. */
   sealedAt: number | undefined
   hasForeignWrite = false
@@ -108,6 +110,14 @@ export class Mirror {
   /** What consumers can still read that the source does not have at that offset. */
   get damage(): string | undefined {
     return this.partitions.find(each => (each.wrong?.offset ?? -1) >= this.log(each).logStartOffset)?.wrong?.text
+  }
+
+  /** True if only late writes have damaged it, after a node had read each log end for the last time. */
+  isDamagedAfter(stopPoints: readonly StopPoint[]): boolean {
+    const isAfter = ({ source, firstWrongOffset = Number.POSITIVE_INFINITY }: MirrorPartition): boolean =>
+      stopPoints.some(({ partition, stopOffset }) => partition === source.index && firstWrongOffset >= stopOffset)
+    const isLateOnly = this.disturbances.has('late writes') && !this.disturbances.has('foreign writes')
+    return isLateOnly && !this.#maySeal && this.partitions.every(isAfter)
   }
 
   get hasFenceAcls(): boolean {
@@ -288,12 +298,13 @@ export class Mirror {
 
   /** The marker of a failover shuts out a batch however late it is. Without one, only time does. */
   get #admitsLateBatches(): boolean {
+    return this.disturbances.has('late writes') && !(this.#maySeal && this.damage === undefined)
+  }
+
+  get #maySeal(): boolean {
     const site = this.#site
-    const maySeal =
-      site.plan.gapFill === 'markers' &&
-      !site.hadFault(NO_CLUSTER_ALTER, this.stopRequestedMs) &&
-      this.damage === undefined
-    return this.disturbances.has('late writes') && !(maySeal && this.requestedMs.promote === undefined)
+    const hasMarkers = site.plan.gapFill === 'markers' && !site.hadFault(NO_CLUSTER_ALTER, this.stopRequestedMs)
+    return hasMarkers && this.requestedMs.promote === undefined
   }
 
   /** A node must stop at the first response with a wrong offset, not only when it next reads the log. */
@@ -308,6 +319,7 @@ export class Mirror {
   #misplaced(partition: MirrorPartition, offset: number, text: string): void {
     assert(this.mayBeDamaged, text)
     partition.wrong = { offset, text }
+    partition.firstWrongOffset ??= offset
   }
 
   async #produce({ source }: MirrorPartition, user: string | undefined): Promise<number> {
