@@ -87,7 +87,7 @@ async function interrupt(truncation: Truncation, seed: number): Promise<void> {
   const { log, model } = await filled(fs, random)
   const length = model.logEndOffset - 100
   const [from, to] = truncation.range
-  const offset = 100 + Math.floor(length * (from + (to - from) * random()))
+  const offset = Math.max(0, 100 + Math.floor(length * (from + (to - from) * random())))
   let left = Math.floor(random() * 60)
   fs.failWhen = () => (left-- <= 0 ? systemError('EIO', 'power loss') : undefined)
   const done = await truncation.run(log, offset).then(
