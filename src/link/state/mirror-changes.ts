@@ -10,6 +10,7 @@ import { KeyedQueues } from './keyed-queues.ts'
 import { mirrorRefusal } from './proposal-rules.ts'
 import { hasStopped } from './records/mirror-phase.ts'
 import type { MirrorRecord, PartitionFailure } from './records/mirror-record.ts'
+import { encodeMirrorRecord } from './records/mirror-record-codec.ts'
 import { isOrdinaryLog } from './records/mirror-topic-state.ts'
 import { mirrorStateRecord, tombstone } from './records/record-codec.ts'
 import { mirrorKey } from './records/state-key.ts'
@@ -77,12 +78,15 @@ export class MirrorChanges {
     })
   }
 
-  /** Changes anything but the state. `change` may return the record itself: then nothing is written. */
+  /**
+   * Changes anything but the state. An equal record is not written, because each write wakes the reconciler, which would
+   * repeat a failing operation without its backoff.
+   */
   update(id: MirrorId, change: (record: MirrorRecord) => MirrorRecord): Promise<MirrorRecord> {
     return this.#change(id, record => {
       const next = change(record)
       if (next.state !== record.state) throw new TypeError('a state changes only through transition()')
-      return next
+      return next === record || encodeMirrorRecord(next).equals(encodeMirrorRecord(record)) ? record : next
     }) as Promise<MirrorRecord>
   }
 

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { SETS_KEY } from '../config/consistency-configs.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
+import { FakeMirrorLog } from '../fakes/fake-mirror-log.ts'
 import { commitAtSource, here } from '../fakes/groups-fixture.ts'
 import { published } from '../fakes/published-status.ts'
 import { mirroredPeers, runAction } from '../fakes/reversed-peers.ts'
@@ -212,6 +213,24 @@ test('a failover that cannot export waits, and names the way out', async () => {
   deepEqual(verdicts(await fixture.failOver({ useLatestOffsets: true }, ['orders'])), [false])
   equal(fixture.ends('visibleEnd')[0], 19)
   deepEqual(verdicts(fixture.engine.describeFailover('west').rows), [false, false])
+  await fixture.engine.stop()
+})
+
+// Each write wakes the reconciler, which would repeat the stops at once.
+test('a failover that keeps failing after it has given up the cut writes no more state', async t => {
+  const fixture = await interrupted()
+  const flush = t.mock.method(FakeMirrorLog.prototype, 'flush', async () => {
+    if (flush.mock.callCount() < 1000) throw new Error('input/output error')
+  })
+  match(rowOf(await fixture.failOver({ useLatestOffsets: true }), 'orders')?.errorMessage ?? '', /input\/output error/)
+  await fixture.pass(1)
+  const written = fixture.cluster.stateRecords.length
+  await fixture.pass(30)
+  equal(fixture.cluster.stateRecords.length, written)
+  ok(flush.mock.callCount() < 100, `${flush.mock.callCount()} flushes`)
+  flush.mock.restore()
+  await fixture.pass(15)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
   await fixture.engine.stop()
 })
 

@@ -215,7 +215,7 @@ export class EngineHistory {
     const site = this.#site
     const { nodes } = site
     for (const { name, untilMs, end } of this.#ongoing)
-      if (name !== 'pauses') nodes.clock.after(untilMs - site.nowMs, end)
+      if (name !== 'pauses') nodes.clock.after(Math.ceil(untilMs - site.nowMs), end)
     if (this.#random() < 0.8) nodes.source.failure = OUTAGE
     if (nodes instanceof EngineFixture && this.#random() < 0.6) this.#planKill(nodes, 70)
     if (nodes instanceof TwoNodes) await site.pass(200)
