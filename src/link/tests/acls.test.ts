@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { parseLinkConfigs } from '../config/link-configs.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import type { AclBinding } from '../ports/index.ts'
+import { Coordinatorship } from '../state/coordinatorship.ts'
 import { aclsInScope } from '../tasks/acls/acl-scope.ts'
 
 const everything = JSON.stringify({
@@ -322,4 +323,22 @@ test('the scope SELECTION leaves out the groups and transactional ids of princip
   deepEqual(scopeWith(acl('User:shop', 'orders')), ['orders', 'billing'])
   deepEqual(scopeWith(acl('User:*', 'orders')), ['orders', 'payroll', 'payer', 'billing'])
   deepEqual(scopeWith(), ['payroll', 'payer', 'billing'])
+})
+
+test('an entry that a deposed coordinator creates late goes with the source', async t => {
+  const fixture = await linked(everything)
+  t.after(() => fixture.engine.stop())
+  const granted = acl('User:app', 'orders')
+  atSource(fixture, granted)
+  await round(fixture)
+  // The link owns the entry, but its creation is still in flight.
+  fixture.cluster.changeAcls(() => [])
+  const late = Promise.withResolvers<void>()
+  t.mock.method(Coordinatorship.prototype, 'undisturbed', () => late.promise)
+  atSource(fixture)
+  await round(fixture)
+  fixture.cluster.changeAcls(() => [granted])
+  late.resolve()
+  await round(fixture)
+  deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
 })

@@ -1,5 +1,6 @@
 /** AclSync: copies the source's ACLs to this cluster, and deletes those that it owns when the source drops them. */
 
+import { abortable } from '../../../core/async/abort.ts'
 import { isCidr } from '../../../core/cidr.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
@@ -38,7 +39,7 @@ export type LastRound = Record<'there' | 'here', Set<string>>
 export interface AclSyncParts
   extends Pick<
     EngineParts,
-    'destination' | 'admin' | 'desired' | 'journal' | 'operations' | 'linkChanges' | 'clock' | 'logger'
+    'destination' | 'admin' | 'desired' | 'journal' | 'operations' | 'linkChanges' | 'clock' | 'logger' | 'undisturbed'
   > {
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
@@ -58,6 +59,7 @@ export interface AclSyncParts
 export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[]> {
   const { source, filters, signal } = parts
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
+  await awaitLateCreations(parts)
   const before = parts.sides()
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
@@ -92,6 +94,13 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
     access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
   })
+}
+
+/** A deposed coordinator may still be creating an owned entry. If the link disowned it now, nobody would delete it. */
+async function awaitLateCreations({ destination, desired, linkId, undisturbed, signal }: AclSyncParts): Promise<void> {
+  const here = destination.acls()
+  if (here.kind === 'acls' && without(desired.ownedAcls(linkId), here.acls).length > 0)
+    await abortable(undisturbed(), signal)
 }
 
 /** True for a selected entry that neither the link nor, as far as its shape shows, a write fence has created. */
