@@ -165,6 +165,7 @@ export class Engine implements api.LinkEngine {
       coordinates: () => this.ready,
       nodes: new OtherNodes({ ...options, position: () => stateLog.leadership?.position ?? 0 }),
       undisturbed: () => this.#coordinatorship.undisturbed(),
+      expectsLateRequests: () => this.#coordinatorship.lateRequestsMs() > 0,
       published: async () => await this.#publisher?.published(),
     }
     this.#reconciler = new Reconciler(this.#context)

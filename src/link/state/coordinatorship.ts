@@ -85,12 +85,16 @@ export class Coordinatorship {
    * change of this coordinator. Rejects if this node stops during the wait.
    */
   async undisturbed(): Promise<void> {
-    const { stateLog, clock } = this.#options
-    const lateMs = stateLog.leadership?.lateRequestsMs ?? 0
-    const waitMs = this.#sinceMs + lateMs - clock.monotonicMs()
+    const waitMs = this.lateRequestsMs()
     if (waitMs <= 0) return
-    await sleep(clock, waitMs, this.#stopping.signal)
+    await sleep(this.#options.clock, waitMs, this.#stopping.signal)
     this.#stopping.signal.throwIfAborted()
+  }
+
+  /** How much longer a request of a deposed coordinator can arrive. */
+  lateRequestsMs(): number {
+    const { stateLog, clock } = this.#options
+    return Math.max(0, this.#sinceMs + (stateLog.leadership?.lateRequestsMs ?? 0) - clock.monotonicMs())
   }
 
   async stop(): Promise<void> {

@@ -63,6 +63,8 @@ export interface EngineParts {
    * the offset clamp or the release of a stop.
    */
   readonly undisturbed: () => Promise<void>
+  /** True while `undisturbed` would wait. */
+  readonly expectsLateRequests: () => boolean
   /** How long a reverse waits for transactions that are open in the topic. */
   readonly reverseTransactionWaitMs: number
   /** Why new connections fail because of this node's own credentials. */

@@ -1,6 +1,5 @@
 /** AclSync: copies the source's ACLs to this cluster, and deletes those that it owns when the source drops them. */
 
-import { abortable } from '../../../core/async/abort.ts'
 import { isCidr } from '../../../core/cidr.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
@@ -39,7 +38,15 @@ export type LastRound = Record<'there' | 'here', Set<string>>
 export interface AclSyncParts
   extends Pick<
     EngineParts,
-    'destination' | 'admin' | 'desired' | 'journal' | 'operations' | 'linkChanges' | 'clock' | 'logger' | 'undisturbed'
+    | 'destination'
+    | 'admin'
+    | 'desired'
+    | 'journal'
+    | 'operations'
+    | 'linkChanges'
+    | 'clock'
+    | 'logger'
+    | 'expectsLateRequests'
   > {
   readonly linkId: MirrorRecord['linkId']
   readonly source: SourceCluster
@@ -59,7 +66,6 @@ export interface AclSyncParts
 export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[]> {
   const { source, filters, signal } = parts
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
-  await awaitLateCreations(parts)
   const before = parts.sides()
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
@@ -94,13 +100,6 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
     access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
   })
-}
-
-/** A deposed coordinator may still be creating an owned entry. If the link disowned it now, nobody would delete it. */
-async function awaitLateCreations({ destination, desired, linkId, undisturbed, signal }: AclSyncParts): Promise<void> {
-  const here = destination.acls()
-  if (here.kind === 'acls' && without(desired.ownedAcls(linkId), here.acls).length > 0)
-    await abortable(undisturbed(), signal)
 }
 
 /** True for a selected entry that neither the link nor, as far as its shape shows, a write fence has created. */
@@ -199,7 +198,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const keep = [...except(atSource, creations).filter(acl => !withheld.has(acl)), ...placeholders]
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
-  await deleteSurplus(parts, surplus)
+  await deleteSurplus(parts, surplus, present)
   reportWithheld(
     parts,
     parts.sides().isPrimary ? [] : [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
@@ -249,15 +248,23 @@ function planDeletions(
   return { surplus: without(except(unwanted, deletions), substitutes), deletions, substitutes }
 }
 
-async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]): Promise<void> {
-  const remaining = await applyDue(
+async function deleteSurplus(
+  parts: AclSyncParts,
+  surplus: readonly AclBinding[],
+  present: ReadonlySet<string>,
+): Promise<void> {
+  // A deposed coordinator may still be creating an absent entry. If the link disowned it now, nobody would delete it.
+  const deferred = parts.expectsLateRequests() ? surplus.filter(acl => !present.has(aclText(acl))) : []
+  const due = without(surplus, deferred)
+  const refused = await applyDue(
     parts,
-    surplus.filter(acl => !isDeny(acl)),
+    due.filter(acl => !isDeny(acl)),
     release,
   )
+  const remaining = [...refused, ...deferred.filter(acl => !isDeny(acl))]
   await applyDue(
     parts,
-    surplus.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
+    due.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
     release,
   )
 }
