@@ -1,6 +1,8 @@
 /** The faults of a history. Each ends by itself, or when the history heals. */
 import { uuidToBytes } from '../../../../src/core/uuid.ts'
+import { parseRequestHeader } from '../../../../src/kafka/network/headers.ts'
 import { apiOf } from '../../../../src/kafka/protocol/api-registry.ts'
+import { DescribeProducersRequest } from '../../../../src/kafka/protocol/messages/61-describe-producers.ts'
 import { ALTER_CLUSTER, aclOf, installPolicy, NODE_PERMISSIONS } from './destination-rules.ts'
 import type { Mirror } from './mirror.ts'
 import type { Feature } from './plan.ts'
@@ -56,6 +58,7 @@ export class Faults {
       if (apiName(request) === 'OffsetCommit' && isDeposed) site.count('commits of deposed coordinators')
       if (site.plan.has('producerExpiry') && WRITES.has(apiName(request)) && site.random() < 0.5)
         this.#expireProducers()
+      if (apiName(request) === 'DescribeProducers') this.#noteReads(request)
       if (site.elapsedMs - request.beganMs <= site.plan.requestTimeoutMs) return
       for (const mirror of this.#writtenBy(request)) mirror.disturb('late writes')
     }
@@ -170,6 +173,18 @@ export class Faults {
     if (node?.links?.members.membership.hasLease() !== false || request.beganMs < elapsedMs) return
     const [mirror] = this.#namedBy(request)
     if (mirror) this.#site.fail(`node ${node.id} writes to ${mirror.name} without a lease`)
+  }
+
+  #noteReads({ frame }: Request): void {
+    const { destination, mirrors } = this.#site
+    const { bodyStart, apiVersion } = parseRequestHeader(frame, destination.node.broker.served)
+    for (const { name, partitionIndexes } of DescribeProducersRequest.decode(frame.subarray(bodyStart), apiVersion)
+      .topics) {
+      const mirror = mirrors.find(each => each.name === name && each.topicId && each.stopRequestedMs !== undefined)
+      if (!mirror) continue
+      for (const partition of mirror.partitions.filter(({ source }) => partitionIndexes.includes(source.index)))
+        partition.endAtLastRead = mirror.log(partition).logEndOffset
+    }
   }
 
   #writtenBy(request: Request): Mirror[] {

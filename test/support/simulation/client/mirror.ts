@@ -50,6 +50,8 @@ export class MirrorPartition {
   /** The last offset that differs from the source, and how. */
   wrong: { readonly offset: number; readonly text: string } | undefined
   firstWrongOffset: number | undefined
+  /** The log end when a node last began to read its position, after the stop was requested. */
+  endAtLastRead: number | undefined
   /** A failover may end the log with markers, at offsets where the source has records. */
   sealedAt: number | undefined
   hasForeignWrite = false
@@ -114,8 +116,10 @@ export class Mirror {
 
   /** True if only late writes have damaged it, after a node had read each log end for the last time. */
   isDamagedAfter(stopPoints: readonly StopPoint[]): boolean {
-    const isAfter = ({ source, firstWrongOffset = Number.POSITIVE_INFINITY }: MirrorPartition): boolean =>
-      stopPoints.some(({ partition, stopOffset }) => partition === source.index && firstWrongOffset >= stopOffset)
+    const isAfter = ({ source, firstWrongOffset: offset, endAtLastRead }: MirrorPartition): boolean =>
+      offset === undefined ||
+      (offset >= (endAtLastRead ?? Number.POSITIVE_INFINITY) &&
+        stopPoints.some(({ partition, stopOffset }) => partition === source.index && offset >= stopOffset))
     const isLateOnly = this.disturbances.has('late writes') && !this.disturbances.has('foreign writes')
     return isLateOnly && !this.#maySeal && this.partitions.every(isAfter)
   }
