@@ -36,7 +36,8 @@ export class ProgressGate {
     if (end <= fetchOffset && fetchOffset < highWatermark) return undefined
     const bytes = bytesBelow(records, end)
     if (bytes === 0 && records.length > 0) return undefined
-    this.#closedSinceMs = undefined
+    if (fetchOffset >= highWatermark || new BatchCursor().moveTo(records, 0) === 'whole')
+      this.#closedSinceMs = undefined
     return bytes === records.length ? records : records.subarray(0, bytes)
   }
 
