@@ -343,3 +343,33 @@ test('an entry that a deposed coordinator creates late goes with the source', as
   await round(fixture)
   deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
 })
+
+test('a revocation does not wait for a deposed coordinator, and its late creation is undone', async t => {
+  const fixture = await linked(everything)
+  t.after(() => fixture.engine.stop())
+  const granted = acl('User:app', 'orders')
+  atSource(fixture, granted)
+  await round(fixture)
+  const late = t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
+  atSource(fixture)
+  await round(fixture)
+  deepEqual(here(fixture), [])
+  fixture.cluster.changeAcls(() => [granted])
+  late.mock.restore()
+  await round(fixture)
+  deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
+})
+
+test('a new coordinator deletes a DENY at once if the ALLOW that it limited is gone', async t => {
+  const fixture = await linked(everything)
+  t.after(() => fixture.engine.stop())
+  const denied = { ...acl('User:app', 'orders'), permissionType: 2 }
+  atSource(fixture, acl('User:*', 'orders'), denied)
+  await round(fixture)
+  // The deposed coordinator has deleted the ALLOW, but the link still owns it.
+  fixture.cluster.changeAcls(() => [denied])
+  t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
+  atSource(fixture)
+  await round(fixture)
+  deepEqual(here(fixture), [])
+})

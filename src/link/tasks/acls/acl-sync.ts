@@ -198,7 +198,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const keep = [...except(atSource, creations).filter(acl => !withheld.has(acl)), ...placeholders]
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
-  await deleteSurplus(parts, surplus, present)
+  await deleteSurplus(parts, surplus)
   reportWithheld(
     parts,
     parts.sides().isPrimary ? [] : [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
@@ -248,23 +248,15 @@ function planDeletions(
   return { surplus: without(except(unwanted, deletions), substitutes), deletions, substitutes }
 }
 
-async function deleteSurplus(
-  parts: AclSyncParts,
-  surplus: readonly AclBinding[],
-  present: ReadonlySet<string>,
-): Promise<void> {
-  // A deposed coordinator may still be creating an absent entry. If the link disowned it now, nobody would delete it.
-  const deferred = parts.expectsLateRequests() ? surplus.filter(acl => !present.has(aclText(acl))) : []
-  const due = without(surplus, deferred)
-  const refused = await applyDue(
+async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]): Promise<void> {
+  const remaining = await applyDue(
     parts,
-    due.filter(acl => !isDeny(acl)),
+    surplus.filter(acl => !isDeny(acl)),
     release,
   )
-  const remaining = [...refused, ...deferred.filter(acl => !isDeny(acl))]
   await applyDue(
     parts,
-    due.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
+    surplus.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
     release,
   )
 }
@@ -420,13 +412,15 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   const unshared = coveredBy(acls, { reason: 'ownership_record', recorded }).filter(
     acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl),
   )
+  // A deposed coordinator may still be creating an entry. The link keeps owning it, so a later round deletes it again.
+  const mayReturn = parts.expectsLateRequests() ? unshared : []
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))
   for (const text of unshared.map(aclText)) if (!kept.has(text)) parts.lastRound.here.delete(text)
   await disown(
     parts,
-    acls.filter(acl => !kept.has(aclText(acl))),
+    without(acls, mayReturn).filter(acl => !kept.has(aclText(acl))),
   )
   const deleted = unshared.length - refused.length
   if (deleted > 0) logger.info('deleting ACLs that were removed at the source', { deleted })
