@@ -22,22 +22,26 @@ const RETRY = { minMs: 250, maxMs: 10_000, bytesPerMs: 50 }
 export class ProgressGate {
   readonly #limit: () => ProgressLimit
   #closedSinceMs: number | undefined
+  /** From the last response that began with a whole batch. */
+  #firstBatchLastOffset = -1
 
   constructor(limit: () => ProgressLimit) {
     this.#limit = limit
   }
 
   /** The fetched bytes that may be appended, or undefined if the first batch must wait. */
-  admitted({ records, fetchOffset, highWatermark, leaderEpoch }: FetchedBatches): Buffer | undefined {
+  admitted({ records, fetchOffset, highWatermark, readableEnd, leaderEpoch }: FetchedBatches): Buffer | undefined {
     const limit = this.#limit()
     // A later leader may have other records below the limit, whose data no round has covered.
     const end = limit.leaderEpoch >= 0 && leaderEpoch > limit.leaderEpoch ? 0 : limit.offset
+    const first = new BatchCursor()
+    if (first.moveTo(records, 0) === 'whole') this.#firstBatchLastOffset = first.lastOffset
     // A throttled or full response has no whole batch, and must not look like the end of the wait.
-    if (end <= fetchOffset && fetchOffset < highWatermark) return undefined
+    const mustWait = end <= Math.max(fetchOffset, this.#firstBatchLastOffset)
+    if (mustWait && Math.max(fetchOffset, end) < (readableEnd ?? highWatermark)) return undefined
     const bytes = bytesBelow(records, end)
     if (bytes === 0 && records.length > 0) return undefined
-    if (fetchOffset >= highWatermark || new BatchCursor().moveTo(records, 0) === 'whole')
-      this.#closedSinceMs = undefined
+    this.#closedSinceMs = undefined
     return bytes === records.length ? records : records.subarray(0, bytes)
   }
 
