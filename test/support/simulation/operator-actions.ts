@@ -94,7 +94,9 @@ export const operatorActions: readonly Action[] = [
       promises.configs.delete(name)
       const requested = ++promises.alterations
       void alterWest(fixture, name, value, () => {
-        if (requested === promises.alterations) promises.configs.set(name, value)
+        // An earlier request that is still open can take effect after this one.
+        const isAlone = fixture.openRequests.filter(text => text.startsWith(`${name}=`)).length === 1
+        if (isAlone && requested === promises.alterations) promises.configs.set(name, value)
       })
     },
   },
