@@ -103,6 +103,18 @@ test('an empty mirror begins anywhere, also inside a batch', async () => {
   await bench.close()
 })
 
+test('the high watermark stays at the log start while an empty mirror restarts', async () => {
+  const { bench, partition, mirror } = await openMirror()
+  const seen = new Set<string>()
+  bench.fs.failWhen = () => {
+    seen.add([partition.log.logStartOffset, partition.highWatermark, partition.lastStableOffset].join())
+    return undefined
+  }
+  await mirror.startAt(50)
+  deepStrictEqual([...seen], ['0,0,0', '50,50,50'])
+  await bench.close()
+})
+
 test('consumers can pass a skipped range, because a marker ends it', async () => {
   const { bench, mirror, append, offsets } = await openMirror()
   await append(batchAt(0))

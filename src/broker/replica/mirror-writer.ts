@@ -147,7 +147,7 @@ export class MirrorWriter {
     return await this.#write(async () => {
       if (restarts()) {
         await restartEmpty(this.#partition, offset)
-        this.#partition.truncated()
+        await this.#truncated()
       } else if (offset > log.logEndOffset) await this.#appendResets([this.#unusedProducerId()], offset - 1)
     })
   }
@@ -194,9 +194,13 @@ export class MirrorWriter {
   }
 
   async #truncate(wanted: number, evidence: TruncationEvidence, batchStart: number): Promise<void> {
+    await truncateFrom(this.#partition, wanted, evidence, { leaderEpoch: this.#partition.leaderEpoch, batchStart })
+    await this.#truncated()
+  }
+
+  /** A truncation or a restart can remove the start of the current epoch. Followers need it to compare their logs. */
+  async #truncated(): Promise<void> {
     const { log, leaderEpoch } = this.#partition
-    await truncateFrom(this.#partition, wanted, evidence, { leaderEpoch, batchStart })
-    // The truncation may have removed the start of the current epoch. Followers need it to find the divergence point.
     if ((log.latestEpoch ?? -1) < leaderEpoch) await log.assignEpochStart(leaderEpoch, log.logEndOffset)
     this.#partition.truncated()
   }

@@ -4,7 +4,7 @@
  */
 
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import type { Random } from '../../core/async/random.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
@@ -12,6 +12,8 @@ import { batchesIn } from '../../kafka/protocol/batches/batch-iteration.ts'
 import { appendFromClient } from './append-from-client.ts'
 import { data } from './fakes/fetches.ts'
 import { ReplicaCluster } from './fakes/replica-cluster.ts'
+import { FollowedPartition } from './following/followed-partition.ts'
+import { MirrorWriter } from './mirror-writer.ts'
 import { Partition } from './partition.ts'
 import type { Replica } from './replica.ts'
 
@@ -134,3 +136,47 @@ for (const seed of [1, 2, 3, 4, 5, 6])
     await assertAgreement(run)
     await run.cluster.close()
   })
+
+/** Only broker 1 has offset 0. It dies, and the source deletes that record before broker 2 has mirrored it. */
+async function restartedAtEndOfFormerLeader(t: TestContext) {
+  const run = new Run(1)
+  const { cluster } = run
+  t.after(() => cluster.close())
+  const writer = () => {
+    const [leader, replicas] = [run.leader, cluster.replicas(cluster.partition.leader)]
+    ok(leader && replicas)
+    return new MirrorWriter(leader, replicas)
+  }
+  cluster.hasTopic = false
+  await run.settle()
+  cluster.hasTopic = true
+  await cluster.elect(1)
+  for (const id of [2, 3]) cluster.delays.set(id, { fetchMs: 1000 })
+  await writer().append(data(), { endOffset: 0, leaderEpoch: cluster.partition.leaderEpoch })
+  await writer().flush()
+  await cluster.kill(1, 'process')
+  for (const id of BROKERS) cluster.delays.set(id, { fetchMs: 100 })
+  await run.clock.advance(2000)
+  // Every image makes the leader record its epoch, so the restart follows the last one.
+  cluster.delays.set(1, { fetchMs: 100, metadataMs: 100 })
+  await cluster.start(1)
+  strictEqual((await writer().startAt(1)).logStartOffset, 1)
+  return run
+}
+
+test('a follower rejoins a mirror that has restarted at its log end, without a further append', async t => {
+  const run = await restartedAtEndOfFormerLeader(t)
+  await run.settle()
+  deepStrictEqual(run.cluster.partition.isr.toSorted(), BROKERS)
+  strictEqual(run.cluster.replica(1)?.log.logStartOffset, 1)
+})
+
+test('a follower reports a leader that refuses an offset within its log', async t => {
+  const run = await restartedAtEndOfFormerLeader(t)
+  // Up to 0.5.0, a restart left the leader without its epoch.
+  await run.leader?.log.truncateFullyAndStartAt(1)
+  await run.settle()
+  const follower = run.cluster.replica(1)
+  ok(follower instanceof FollowedPartition)
+  strictEqual(follower.problem, 'the leader refuses offset 1 of orders-0, although its log spans offsets 1 to 1')
+})

@@ -93,7 +93,8 @@ export abstract class Replica {
    * the log start.
    */
   get highWatermark(): number {
-    return this.#highWatermark
+    // A log that restarts has its new start before the operation ends.
+    return Math.max(this.#highWatermark, this.log.logStartOffset)
   }
 
   /** The end of what a follower can fetch. */
@@ -108,7 +109,7 @@ export abstract class Replica {
 
   /** First offset that a read_committed consumer may not see yet. */
   get lastStableOffset(): number {
-    return this.log.lastStableOffset(this.#highWatermark)
+    return this.log.lastStableOffset(this.highWatermark)
   }
 
   /** Bytes appended since this replica was made; the difference of two values estimates what a fetch would get. */

@@ -144,5 +144,10 @@ async function moveIntoRange(requested: RequestedPartition, requests: LeaderRequ
   if (end < partition.log.logEndOffset)
     return await partition.truncate(end, { reason: 'leader_log_end', leaderLogEnd: end }, from)
   const start = await requests.offset(requested, 'earliest')
-  if (start > partition.log.logEndOffset) await partition.startAt(start, from)
+  if (start > partition.log.logEndOffset) return await partition.startAt(start, from)
+  // The same fetch would fail again at once.
+  throw new PartitionUnavailable(
+    ErrorCode.OFFSET_OUT_OF_RANGE,
+    `the leader refuses offset ${from.fetchOffset} of ${partition.name}, although its log spans offsets ${start} to ${end}`,
+  )
 }
