@@ -157,9 +157,6 @@ async function restartedAtEndOfFormerLeader(t: TestContext) {
   await cluster.kill(1, 'process')
   for (const id of BROKERS) cluster.delays.set(id, { fetchMs: 100 })
   await run.clock.advance(2000)
-  // Every image makes the leader record its epoch, so the restart follows the last one.
-  cluster.delays.set(1, { fetchMs: 100, metadataMs: 100 })
-  await cluster.start(1)
   strictEqual((await writer().startAt(1)).logStartOffset, 1)
   return run
 }

@@ -63,6 +63,15 @@ interface ReplicaClusterOptions {
   readonly file?: Readonly<Record<string, string>>
 }
 
+/** Leaves out the unchanged partitions, because applying one again could hide a fault of its replica. */
+function deltaOf(before: MetadataImage | undefined, image: MetadataImage): MetadataDelta {
+  const whole = wholeImageDelta(image)
+  const [known, topic] = [before?.topics.get(TOPIC_ID), image.topics.get(TOPIC_ID)]
+  if (!known || !topic) return whole
+  const partitions = [...topic.partitions.keys()].filter(index => topic.partitions[index] !== known.partitions[index])
+  return { ...whole, changedTopics: new Map([[TOPIC_ID, { before: known, after: topic, partitions }]]) }
+}
+
 export class ReplicaCluster {
   /** Brokers that replicate, but do not respond to a node's requests for dropped records. */
   readonly unreachable = new Set<number>()
@@ -82,6 +91,7 @@ export class ReplicaCluster {
   readonly #clusterId = randomUuid()
   readonly #members: Member[]
   readonly #partitions: PartitionImage[]
+  readonly #sentImages = new WeakMap<ReplicaSet, MetadataImage>()
   #offset = 0
   #publishing: Promise<void> = Promise.resolve()
 
@@ -250,9 +260,10 @@ export class ReplicaCluster {
 
   async #publishOnce(): Promise<void> {
     const image = this.#image()
-    const delta: MetadataDelta = wholeImageDelta(image)
     for (const member of this.#members) {
       const { id, running, lateImages } = member
+      const delta = deltaOf(running && this.#sentImages.get(running.replicas), image)
+      if (running) this.#sentImages.set(running.replicas, image)
       const apply = async (): Promise<void> => await running?.replicas.onImage(image, delta).catch(() => {})
       const delayMs = this.delays.get(id)?.metadataMs
       if (delayMs === undefined && !lateImages) await apply()
