@@ -275,7 +275,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
 /** ACL sync does not depend on any mirror. It is skipped while the link is paused. */
 function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   const refusals = new AclRefusals(parts)
-  const lastRound: LastRound = { there: new Set(), here: new Set() }
+  const lastRound: LastRound = { there: new Set(), here: new Set(), inFlight: new Set() }
   return async signal => {
     if (link.configs.must('cluster.link.paused')) return []
     const filters = parseAclFilters(link.configs.must('acl.filters'))

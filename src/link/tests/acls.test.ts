@@ -344,13 +344,16 @@ test('an entry that a deposed coordinator creates late goes with the source', as
   deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
 })
 
-test('a revocation does not wait for a deposed coordinator, and its late creation is undone', async t => {
+test('a late creation is undone, also if the new coordinator has created and deleted the entry', async t => {
   const fixture = await linked(everything)
   t.after(() => fixture.engine.stop())
   const granted = acl('User:app', 'orders')
   atSource(fixture, granted)
   await round(fixture)
+  fixture.cluster.changeAcls(() => [])
   const late = t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
+  await round(fixture)
+  deepEqual(here(fixture), ['User:app orders'])
   atSource(fixture)
   await round(fixture)
   deepEqual(here(fixture), [])
@@ -360,16 +363,29 @@ test('a revocation does not wait for a deposed coordinator, and its late creatio
   deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
 })
 
-test('a new coordinator deletes a DENY at once if the ALLOW that it limited is gone', async t => {
+test('a new coordinator deletes and disowns at once an entry that nobody is creating', async t => {
+  const fixture = await linked(everything)
+  t.after(() => fixture.engine.stop())
+  atSource(fixture, acl('User:app', 'orders'))
+  await round(fixture)
+  t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
+  atSource(fixture)
+  await round(fixture)
+  deepEqual([here(fixture), fixture.engine.listOwnedAcls('west')], [[], []])
+})
+
+test('a DENY stays while a deposed coordinator may be creating the ALLOW that it limits', async t => {
   const fixture = await linked(everything)
   t.after(() => fixture.engine.stop())
   const denied = { ...acl('User:app', 'orders'), permissionType: 2 }
   atSource(fixture, acl('User:*', 'orders'), denied)
   await round(fixture)
-  // The deposed coordinator has deleted the ALLOW, but the link still owns it.
   fixture.cluster.changeAcls(() => [denied])
-  t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
+  const late = t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => 10_000)
   atSource(fixture)
+  await round(fixture)
+  deepEqual(here(fixture), ['User:app orders'])
+  late.mock.restore()
   await round(fixture)
   deepEqual(here(fixture), [])
 })

@@ -7,6 +7,7 @@ import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
+import { Coordinatorship } from '../state/coordinatorship.ts'
 
 const GRANTS = [
   'ALLOW ann READ TOPIC shop.a',
@@ -409,4 +410,18 @@ test("a switch does not turn a topic's retention into a mirror's own limit", asy
   deepEqual(origins(east), ['DEFAULT', 'DEFAULT'])
   await pair.act(east, REVERSE)
   deepEqual(origins(west), ['DEFAULT', 'MIRROR'])
+})
+
+test('a reverse right after a change of the link coordinator keeps no DENY that the source has deleted', async t => {
+  const pair = await linked(t)
+  const [allow, deny] = ['ALLOW * WRITE TOPIC shop.*', 'DENY ann WRITE TOPIC shop.a']
+  createAcls(pair.east, allow, deny)
+  await pair.sync()
+  deleteAcls(pair.east, allow, deny)
+  // The deposed coordinator has deleted the ALLOW, but the link still owns it.
+  deleteAcls(pair.west, allow)
+  const untilMs = pair.clock.monotonicMs() + 10_000
+  t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => Math.max(0, untilMs - pair.clock.monotonicMs()))
+  await pair.act(pair.west, REVERSE)
+  deepEqual(pair.has(deny), [false, false])
 })

@@ -4,7 +4,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { accessFindings } from '../comparison/read-access.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock' | 'undisturbed'>
 
 const SYNC_MS = 5000
 const COMPARISON_MS = 15_000
@@ -25,7 +25,11 @@ export async function aclBlocker(
   // The topics of an interrupted request may be read-only on both clusters until the others follow.
   if (mirrors.some(({ state }) => state === 'PENDING_SYNCHRONIZE')) return undefined
   if (!task?.isConfigured && runtime?.sides().peer?.aclFilters === undefined) return undefined
-  if (task?.isConfigured && !validateOnly) await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
+  if (task?.isConfigured && !validateOnly) {
+    // A round keeps a DENY while a deposed coordinator may be creating the ALLOW that it limits.
+    await context.undisturbed().catch(() => {})
+    await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
+  }
   const found = await withDeadline(clock, COMPARISON_MS, signal =>
     accessFindings(context, linkId, mirrors, { signal }),
   ).catch(() => undefined)

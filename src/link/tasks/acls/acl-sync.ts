@@ -32,8 +32,14 @@ import {
   withheldDeletions,
 } from './withheld-changes.ts'
 
-/** The entries that each cluster had in the previous round, as `aclText`, without those that the link then deleted. */
-export type LastRound = Record<'there' | 'here', Set<string>>
+/** Entries of the previous round, as `aclText`. */
+export interface LastRound {
+  readonly there: ReadonlySet<string>
+  /** Without those that the link then deleted. */
+  readonly here: Set<string>
+  /** Those that a deposed coordinator may still be creating. */
+  readonly inFlight: ReadonlySet<string>
+}
 
 export interface AclSyncParts
   extends Pick<
@@ -80,7 +86,8 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
   const present = new Set(here.acls.map(aclText))
   const last = { ...parts.lastRound }
-  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: new Set(present) })
+  const inFlight = inFlightAcls(parts, present)
+  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: new Set(present), inFlight })
   const isHere = (acl: AclBinding): boolean =>
     present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')
   // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
@@ -101,6 +108,15 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
   })
 }
+
+/** A creation follows its ownership record, so only an owned entry that was found missing can still arrive. */
+function inFlightAcls(parts: AclSyncParts, present: ReadonlySet<string>): Set<string> {
+  if (!parts.expectsLateRequests()) return new Set()
+  const owned = parts.desired.ownedAcls(parts.linkId).map(aclText)
+  return new Set([...parts.lastRound.inFlight, ...owned.filter(text => !present.has(text))])
+}
+
+const isInFlight = ({ lastRound }: AclSyncParts, acl: AclBinding): boolean => lastRound.inFlight.has(aclText(acl))
 
 /** True for a selected entry that neither the link nor, as far as its shape shows, a write fence has created. */
 function isOriginal({ desired, destination, linkId, filters }: AclSyncParts, acl: AclBinding): boolean {
@@ -249,11 +265,8 @@ function planDeletions(
 }
 
 async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]): Promise<void> {
-  const remaining = await applyDue(
-    parts,
-    surplus.filter(acl => !isDeny(acl)),
-    release,
-  )
+  const allows = surplus.filter(acl => !isDeny(acl))
+  const remaining = [...(await applyDue(parts, allows, release)), ...allows.filter(acl => isInFlight(parts, acl))]
   await applyDue(
     parts,
     surplus.filter(acl => isDeny(acl) && !remaining.some(allow => limits(acl, allow))),
@@ -412,8 +425,8 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   const unshared = coveredBy(acls, { reason: 'ownership_record', recorded }).filter(
     acl => !desired.isAclOwnedByAnother(linkId, acl) && !isStandardFenceDeny(parts, acl),
   )
-  // A deposed coordinator may still be creating an entry. The link keeps owning it, so a later round deletes it again.
-  const mayReturn = parts.expectsLateRequests() ? unshared : []
+  // The link keeps owning these, so that a later round deletes them again.
+  const mayReturn = unshared.filter(acl => isInFlight(parts, acl))
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))
