@@ -64,12 +64,13 @@ export async function startFullyAt(contents: LogContents, offset: number, logSta
   producers.clear()
   await insertEmptySegment(contents, offset)
   await contents.removeSegments(segments.all.filter(segment => segment.baseOffset !== offset).reverse())
+  // In one step, or a follower would be refused at an offset that the log still seems to have.
   epochs.clear()
-  await epochs.save()
   contents.logStartOffset = logStartOffset
   contents.logEndOffset = offset
   dropped.reset(isTail ? offset : 0)
   contents.compactedTo = 0
+  await epochs.save()
   await contents.syncNames()
   contents.rewrites++
 }

@@ -152,7 +152,8 @@ async function restartedAtEndOfFormerLeader(t: TestContext) {
   cluster.hasTopic = true
   await cluster.elect(1)
   for (const id of [2, 3]) cluster.delays.set(id, { fetchMs: 1000 })
-  await writer().append(data(), { endOffset: 0, leaderEpoch: cluster.partition.leaderEpoch })
+  const transactional = data(10, { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true })
+  await writer().append(transactional, { endOffset: 0, leaderEpoch: cluster.partition.leaderEpoch })
   await writer().flush()
   await cluster.kill(1, 'process')
   for (const id of BROKERS) cluster.delays.set(id, { fetchMs: 100 })
@@ -165,7 +166,9 @@ test('a follower rejoins a mirror that has restarted at its log end, without a f
   const run = await restartedAtEndOfFormerLeader(t)
   await run.settle()
   deepStrictEqual(run.cluster.partition.isr.toSorted(), BROKERS)
-  strictEqual(run.cluster.replica(1)?.log.logStartOffset, 1)
+  const log = run.cluster.replica(1)?.log
+  // The leader does not know the transaction, so it would not abort it when the mirror stops.
+  deepStrictEqual([log?.logStartOffset, log?.openTransactions()], [1, []])
 })
 
 test('a follower reports a leader that refuses an offset within its log', async t => {

@@ -6,7 +6,7 @@ import { verifyBatch, verifyBatchAt } from '../../../kafka/protocol/batches/veri
 import { ErrorCode, errorName } from '../../../kafka/protocol/errors.ts'
 import { PartitionUnavailable } from '../partition-unavailable.ts'
 import type { PartitionResponse, RequestedPartition } from './follow-request.ts'
-import type { LeaderLog } from './followed-partition.ts'
+import type { FollowedPartition, LeaderLog } from './followed-partition.ts'
 
 export interface LeaderRequests {
   /** Lists an offset of the leader's log. `latest` is the log end offset, not the high watermark. */
@@ -44,20 +44,17 @@ export async function applyResponse(
   const { epoch, endOffset } = response.divergingEpoch
   if (epoch !== UNKNOWN || endOffset !== -1n) {
     await truncateDivergent(requested, { epoch, endOffset: offsetFromWire(endOffset) })
-    // The leader has no epochs below its log start offset, so the logs may have diverged earlier. The remaining records
-    // are deleted at the leader, and could leave a transaction open that has ended there.
-    const { logStartOffset } = leaderLogOf(response)
-    const { log, position } = partition
-    if (
-      log.logEndOffset === logStartOffset &&
-      log.logStartOffset < logStartOffset &&
-      position.leaderEpoch === from.leaderEpoch
-    )
-      await partition.startAt(logStartOffset, position)
+    const leader = leaderLogOf(response)
+    if (endsAtStartOf(partition, leader) && partition.leaderEpoch === from.leaderEpoch)
+      await partition.startAt(leader.logStartOffset, partition.position)
     return 0
   }
   const records = response.records ?? EMPTY
   const leader = leaderLogOf(response)
+  if (!partition.isInSync && endsAtStartOf(partition, leader)) {
+    await partition.startAt(leader.logStartOffset, from)
+    return 0
+  }
   const { highWatermark } = leader
   const { bytes, nextOffset } = verified(records)
   const backlogBytes = bytes > 0 ? (bytes * (highWatermark - nextOffset)) / (nextOffset - from.fetchOffset) : undefined
@@ -76,6 +73,13 @@ const leaderLogOf = (response: PartitionResponse): LeaderLog => ({
   highWatermark: offsetFromWire(response.highWatermark),
   logStartOffset: offsetFromWire(response.logStartOffset),
 })
+
+/**
+ * The leader has no epochs below its log start offset, so such a log cannot be compared with it. Its records could leave
+ * a transaction open that the leader has ended or has never seen.
+ */
+const endsAtStartOf = ({ log }: FollowedPartition, { logStartOffset }: LeaderLog): boolean =>
+  log.logEndOffset === logStartOffset && log.logStartOffset < logStartOffset
 
 /** A node that is full still needs the high watermark, which lets it drop segments. */
 async function appendIfRoom(
@@ -145,7 +149,8 @@ async function moveIntoRange(requested: RequestedPartition, requests: LeaderRequ
     return await partition.truncate(end, { reason: 'leader_log_end', leaderLogEnd: end }, from)
   const start = await requests.offset(requested, 'earliest')
   if (start > partition.log.logEndOffset) return await partition.startAt(start, from)
-  // The same fetch would fail again at once.
+  // The leader's log may have changed since the fetch, which explains one refusal.
+  if (++partition.refusals === 1) return
   throw new PartitionUnavailable(
     ErrorCode.OFFSET_OUT_OF_RANGE,
     `the leader refuses offset ${from.fetchOffset} of ${partition.name}, although its log spans offsets ${start} to ${end}`,

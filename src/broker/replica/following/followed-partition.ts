@@ -32,6 +32,8 @@ const SKIPPED_BYTES_MIN = 1024 * 1024
  * fetch. A late response of a deposed leader could otherwise append to or truncate the log.
  */
 export class FollowedPartition extends Replica {
+  /** How often the leader has refused an offset within its log since the last successful fetch. */
+  refusals = 0
   /** Present if the topic was held back when this replica began to follow, until its log agrees with the leader's. */
   #hiddenExports: HiddenExports | undefined
   #problem: string | undefined
@@ -55,6 +57,10 @@ export class FollowedPartition extends Replica {
   /** -1 if the partition has no leader. */
   get leader(): number {
     return this.assignment.leader
+  }
+
+  get isInSync(): boolean {
+    return this.assignment.isr.includes(this.brokerId)
   }
 
   get position(): FollowPosition {
@@ -96,6 +102,7 @@ export class FollowedPartition extends Replica {
   /** Adopts the leader's high watermark and log start offset, capped at the local log end. */
   async heard(leader: LeaderLog, from: FollowPosition): Promise<void> {
     this.#hiddenExports = undefined
+    this.refusals = 0
     const { logStartOffset, logEndOffset } = this.log
     if (this.highWatermark >= Math.min(leader.highWatermark, logEndOffset) && logStartOffset >= leader.logStartOffset)
       return
@@ -128,10 +135,10 @@ export class FollowedPartition extends Replica {
    * otherwise, and is undefined if the response had no records.
    */
   shouldSkip({ highWatermark }: LeaderLog, backlogBytes: number | undefined): boolean {
-    const { log, assignment, leaderEpoch } = this
+    const { log, leaderEpoch } = this
     if (!this.tails || highWatermark <= log.logEndOffset || this.#skippedEpoch === leaderEpoch) return false
     const isFarBehind = backlogBytes === undefined ? log.sizeBytes === 0 : backlogBytes > SKIPPED_BYTES_MIN
-    return isFarBehind && !assignment.isr.includes(this.brokerId) && this.tails.limit.maySkip(this)
+    return isFarBehind && !this.isInSync && this.tails.limit.maySkip(this)
   }
 
   /** Leaves everything below the leader's high watermark to the Kafka brokers. */
