@@ -137,38 +137,74 @@ for (const seed of [1, 2, 3, 4, 5, 6])
     await run.cluster.close()
   })
 
-/** Only broker 1 has offset 0. It dies, and the source deletes that record before broker 2 has mirrored it. */
-async function restartedAtEndOfFormerLeader(t: TestContext) {
+/** Broker 1 leads a mirror, and has appended the first record of a transaction. */
+async function withOpenTransaction(t: TestContext, fetchMs: number) {
   const run = new Run(1)
   const { cluster } = run
   t.after(() => cluster.close())
-  const writer = () => {
-    const [leader, replicas] = [run.leader, cluster.replicas(cluster.partition.leader)]
-    ok(leader && replicas)
-    return new MirrorWriter(leader, replicas)
-  }
   cluster.hasTopic = false
   await run.settle()
   cluster.hasTopic = true
   await cluster.elect(1)
-  for (const id of [2, 3]) cluster.delays.set(id, { fetchMs: 1000 })
+  for (const id of [2, 3]) cluster.delays.set(id, { fetchMs })
   const transactional = data(10, { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true })
-  await writer().append(transactional, { endOffset: 0, leaderEpoch: cluster.partition.leaderEpoch })
-  await writer().flush()
-  await cluster.kill(1, 'process')
-  for (const id of BROKERS) cluster.delays.set(id, { fetchMs: 100 })
-  await run.clock.advance(2000)
-  strictEqual((await writer().startAt(1)).logStartOffset, 1)
+  await writerOf(run).append(transactional, { endOffset: 0, leaderEpoch: cluster.partition.leaderEpoch })
+  await writerOf(run).flush()
   return run
 }
 
-test('a follower rejoins a mirror that has restarted at its log end, without a further append', async t => {
-  const run = await restartedAtEndOfFormerLeader(t)
+function writerOf({ leader, cluster }: Run): MirrorWriter {
+  const replicas = cluster.replicas(cluster.partition.leader)
+  ok(leader && replicas)
+  return new MirrorWriter(leader, replicas)
+}
+
+/** When the mirror stops, its leader aborts only the transactions that it knows. All replicas must therefore agree. */
+function assertOpenTransactions({ cluster }: Run, count: number): void {
+  deepStrictEqual(cluster.partition.isr.toSorted(), BROKERS)
+  for (const id of BROKERS) {
+    const log = cluster.replica(id)?.log
+    deepStrictEqual([id, log?.logStartOffset, log?.openTransactions().length], [id, 1, count])
+  }
+}
+
+/** Only broker 1 has offset 0. It dies, and the source deletes that record before broker 2 has mirrored it. */
+async function restartedAtEndOfFormerLeader(t: TestContext) {
+  const run = await withOpenTransaction(t, 1000)
+  await run.cluster.kill(1, 'process')
+  for (const id of BROKERS) run.cluster.delays.set(id, { fetchMs: 100 })
+  await run.clock.advance(2000)
+  strictEqual((await writerOf(run).startAt(1)).logStartOffset, 1)
+  return run
+}
+
+for (const [order, fetchMs] of Object.entries({ before: 5, after: 100 }))
+  test(`a follower restarts with its mirror if the first response arrives ${order} it rejoins the ISR`, async t => {
+    const run = await restartedAtEndOfFormerLeader(t)
+    run.cluster.delays.set(1, { fetchMs, metadataMs: 20 })
+    await run.settle()
+    assertOpenTransactions(run, 0)
+  })
+
+test('a former leader that stays in the ISR restarts with its mirror', async t => {
+  const run = await withOpenTransaction(t, 300)
+  run.cluster.delays.set(1, { fetchMs: 100, metadataMs: 200 })
+  await run.cluster.elect(2)
+  await Promise.all([writerOf(run).startAt(1), run.clock.advance(100)])
   await run.settle()
-  deepStrictEqual(run.cluster.partition.isr.toSorted(), BROKERS)
-  const log = run.cluster.replica(1)?.log
-  // The leader does not know the transaction, so it would not abort it when the mirror stops.
-  deepStrictEqual([log?.logStartOffset, log?.openTransactions()], [1, []])
+  assertOpenTransactions(run, 0)
+})
+
+test('a follower that rejoins after the deletion of all records keeps their open transaction', async t => {
+  const run = await withOpenTransaction(t, 20)
+  await run.clock.advance(6000)
+  await run.cluster.kill(2, 'process')
+  await run.clock.advance(1000)
+  await writerOf(run).raiseLogStart(1, { reason: 'leader_log_start', leaderLogStart: 1 })
+  await run.clock.advance(1000)
+  run.cluster.delays.set(2, { fetchMs: 5, metadataMs: 20 })
+  await run.settle()
+  assertOpenTransactions(run, 1)
 })
 
 test('a follower reports a leader that refuses an offset within its log', async t => {

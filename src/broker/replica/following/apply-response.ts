@@ -51,7 +51,9 @@ export async function applyResponse(
   }
   const records = response.records ?? EMPTY
   const leader = leaderLogOf(response)
-  if (!partition.isInSync && endsAtStartOf(partition, leader)) {
+  // A log that certainly agrees must not restart, because it would forget a transaction that is open on all replicas.
+  const mayHaveDiverged = from.lastFetchedEpoch < from.leaderEpoch && partition.highWatermark < from.fetchOffset
+  if (mayHaveDiverged && endsAtStartOf(partition, leader)) {
     await partition.startAt(leader.logStartOffset, from)
     return 0
   }

@@ -59,10 +59,6 @@ export class FollowedPartition extends Replica {
     return this.assignment.leader
   }
 
-  get isInSync(): boolean {
-    return this.assignment.isr.includes(this.brokerId)
-  }
-
   get position(): FollowPosition {
     const { logEndOffset, latestEpoch = -1 } = this.log
     return { leaderEpoch: this.leaderEpoch, fetchOffset: logEndOffset, lastFetchedEpoch: latestEpoch }
@@ -135,10 +131,10 @@ export class FollowedPartition extends Replica {
    * otherwise, and is undefined if the response had no records.
    */
   shouldSkip({ highWatermark }: LeaderLog, backlogBytes: number | undefined): boolean {
-    const { log, leaderEpoch } = this
+    const { log, assignment, leaderEpoch } = this
     if (!this.tails || highWatermark <= log.logEndOffset || this.#skippedEpoch === leaderEpoch) return false
     const isFarBehind = backlogBytes === undefined ? log.sizeBytes === 0 : backlogBytes > SKIPPED_BYTES_MIN
-    return isFarBehind && !this.isInSync && this.tails.limit.maySkip(this)
+    return isFarBehind && !assignment.isr.includes(this.brokerId) && this.tails.limit.maySkip(this)
   }
 
   /** Leaves everything below the leader's high watermark to the Kafka brokers. */
