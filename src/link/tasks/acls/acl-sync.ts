@@ -109,7 +109,10 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   })
 }
 
-/** A creation follows its ownership record, so only an owned entry that was found missing can still arrive. */
+/**
+ * A creation follows its ownership record, so an owned entry that was found missing can still arrive. A present one
+ * counts as arrived: owning it after its deletion would withhold a new grant, and could delete an operator's copy.
+ */
 function inFlightAcls(parts: AclSyncParts, present: ReadonlySet<string>): Set<string> {
   if (!parts.expectsLateRequests()) return new Set()
   const owned = parts.desired.ownedAcls(parts.linkId).map(aclText)
