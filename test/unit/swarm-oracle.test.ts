@@ -1,12 +1,13 @@
 /** What the swarm's oracle accepts after a log's first records are gone, each beside a case that it must refuse. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { lossText } from '../../src/core/vocabulary/lost-range.ts'
 import {
   digestOf,
   type Evidence,
   type Row,
+  rememberAudit,
   rememberHeld,
-  rememberSegments,
   violations,
 } from '../support/differential/swarm/oracle.ts'
 
@@ -56,11 +57,25 @@ test('a deleted marker excuses a search only until an audit has seen that its se
   const twoAudits = (base: number) => {
     const seen = { ...evidence('joined', 3), replicas: new Map([[1, { base, end: 5, rows: [3, 4].map(rowAt) }]]) }
     const first = findingNothing(seen)
-    rememberSegments(seen)
+    rememberAudit(seen)
     return [first, findingNothing(seen)]
   }
   deepEqual(twoAudits(2), [[], []])
   deepEqual(twoAudits(3), [[], ['search']])
+})
+
+// Seed 912536125, with 25 histories in joined mode.
+test('a search may miss a record that the brokers have lost, but only in the first audit after the loss', () => {
+  const twoAudits = (to: number) => {
+    const reason = `partition 0: ${lossText({ from: 3, to } as never)}`
+    const events = [{ event: 'lost_replicas', mirror_status: 'ACTIVE', reason, time_ms: 1500 }]
+    const seen = { ...evidence('joined', 0), events }
+    const first = findingNothing(seen)
+    rememberAudit(seen)
+    return [first, findingNothing(seen)]
+  }
+  deepEqual(twoAudits(5), [[], ['search']])
+  deepEqual(twoAudits(4), [['search'], ['search']])
 })
 
 // Seed 959695328, with 25 histories in client mode.

@@ -30,6 +30,7 @@ export interface MirrorData {
 
 /** An entry of a mirror's history (KafkaMirrorStateChange). */
 export interface HistoryEntry {
+  readonly time_ms: number
   readonly mirror_status: string
   readonly event: string
   readonly reason: string

@@ -10,8 +10,8 @@ import {
   type Evidence,
   type Finding,
   type Replica,
+  rememberAudit,
   rememberHeld,
-  rememberSegments,
   type View,
   violations,
 } from './oracle.ts'
@@ -60,7 +60,7 @@ export async function audit(site: Site, runs: readonly MirrorRun[]): Promise<Map
       const seen = evidenceOf(run, partition)
       if (!seen) continue
       rememberHeld(seen)
-      rememberSegments(seen)
+      rememberAudit(seen)
     }
     return [run, left] as const
   })

@@ -42,6 +42,8 @@ export interface Past {
   finalEnd?: number
   /** The lowest base of the replicas at the previous audit. A segment can be deleted between a search and its audit. */
   base?: number
+  /** When the previous audit had read the mirror. */
+  auditedMs?: number
 }
 
 export interface Evidence {
@@ -104,8 +106,9 @@ export function rememberHeld({ mode, mirror, ledger, past }: Evidence): void {
 const lowestBase = ({ replicas }: Evidence): number =>
   replicas.size > 0 ? Math.min(...replicas.values().map(({ base }) => base)) : 0
 
-export function rememberSegments(seen: Evidence): void {
+export function rememberAudit(seen: Evidence): void {
   seen.past.base = lowestBase(seen)
+  seen.past.auditedMs = seen.nowMs
 }
 
 /** Infinity if the mirror does not apply this limit itself. */
@@ -229,6 +232,13 @@ function storesFillerSegment(seen: Evidence, time: number): boolean {
   return mode === 'client' && Number(segmentMs) < 3_600_000 && beginsWithMarker && isStored
 }
 
+/** A node drops what the brokers have lost, and fetches it again. A search can fall between those two steps. */
+const isJustRefetched = ({ events, past }: Evidence, offset: number): boolean =>
+  events.some(({ event, reason, time_ms: timeMs }) => {
+    const [, from, to] = /lost offsets (\d+) to (\d+)/.exec(reason) ?? []
+    return event === 'lost_replicas' && timeMs > (past.auditedMs ?? 0) && offset >= Number(from) && offset <= Number(to)
+  })
+
 /** Like the source, a search returns the first record at or after its time, or a marker or removable record before it. */
 function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Generator<Finding> {
   const { ledger, mirror, times } = seen
@@ -243,7 +253,7 @@ function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Gen
         storesDeletedMarker(seen) ||
         storesFillerSegment(seen, time) ||
         ledger.entries().some(([at, one]) => at < mirror.start && one.timestamp >= time))
-    const isLate = first !== undefined && (found < 0 ? !isBlind : found > first)
+    const isLate = first !== undefined && (found < 0 ? !isBlind && !isJustRefetched(seen, first) : found > first)
     if (isLate || (read.get(found) ?? time) < time)
       return yield {
         kind: 'search',
