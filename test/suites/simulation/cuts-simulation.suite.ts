@@ -6,7 +6,7 @@ import { testHistories } from '../../support/simulation/histories.ts'
 
 testHistories('applications that restart at a cut count every input exactly once', 'cuts', {
   // Seed 9 has no set, seed 23 falls back, and seed 7015 has transactions to write back.
-  kept: [1, 3, 4, 6, 9, 10, 14, 23, 7001, 7015, 520_380_732, 797_131_331],
+  kept: [1, 3, 4, 6, 9, 10, 14, 23, 7001, 7015, 520_380_732, 797_131_331, 919_269_829],
   exercises: [
     'cuts that commit an open transaction',
     'results of kind blocked',

@@ -84,6 +84,12 @@ export class EngineHistory {
     const act = (action: 'pause' | 'resume', topic: string) =>
       site.engine.alterMirrors('west', action, { selection: { names: [topic] }, validateOnly: false }).catch(() => {})
     const paused = () => TOPICS.filter(topic => site.engine.describeMirror('west', topic).status === 'PAUSED')
+    const resume = async (): Promise<void> => {
+      const { restarts } = site
+      await Promise.all(paused().map(topic => site.request(act('resume', topic))))
+      // The operator repeats a request that a kill has left without a response.
+      if (site.restarts > restarts) await resume()
+    }
     const ofSource: Record<string, Fault> = {
       lag: () => void site.stalledUntilMs.set(anyLog(), site.nowMs + this.#random() * 4000),
       outages: () => change(nodes.source, { failure: OUTAGE }),
@@ -97,7 +103,7 @@ export class EngineHistory {
       },
       pauses: () => {
         void act('pause', anyLog().topic)
-        return () => Promise.all(paused().map(topic => site.request(act('resume', topic))))
+        return resume
       },
     }
     if (nodes instanceof EngineFixture) return { ...ofSource, kills: () => void this.#planKill(nodes, 30) }
