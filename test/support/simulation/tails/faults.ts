@@ -74,7 +74,6 @@ export class Faults {
     for (const retention of this.#retentions.values()) await retention.close()
   }
 
-  /** Half of the kills hit one of the next disk operations, such as a step of a drop. */
   /**
    * A leader that has restarted cannot know that the additional records of a replica which returns late are uncommitted.
    * It refuses that replica, and asks the operator for another restart.
@@ -96,6 +95,7 @@ export class Faults {
     }
   }
 
+  /** Half of the kills hit one of the next disk operations, such as a step of a drop. */
   async #killSoon(id: number): Promise<void> {
     const site = this.#site
     if (this.#doomed.has(id)) return

@@ -23,6 +23,8 @@ export class Mirror {
   readonly #site: Site
   /** The last batch that was given to the leader of each epoch. */
   readonly #lastByEpoch = new Map<number, Batch>()
+  /** The first batch that each truncation has removed. */
+  readonly #firstTruncated = new Set<Batch>()
   readonly #reclaim: MirrorReclaim
   /** The last batch that a leader's high watermark has passed. */
   #committed: Batch | undefined
@@ -131,12 +133,12 @@ export class Mirror {
     const log = new LocalMirrorLog(leader, replicas, { reclaim: this.#reclaim, diskSlots: new ByteBudget(1) })
     const { leaderEpoch } = leader
     const leads = () => site.leadingNode(this.index) === leader && leader.leaderEpoch === leaderEpoch && !site.isOver
-    if (await this.#reclaimLog(log)) return
+    if (await this.#reclaimLog(leader, log)) return
     const last = await log.lastBatch()
     if (!leads()) return
     this.#checkResumption(leader, last?.crc)
     for (; leads(); await site.pass(POLL_MS)) {
-      if ((await this.#reclaimLog(log)) || !leads()) return
+      if ((await this.#reclaimLog(leader, log)) || !leads()) return
       const batches = this.batchesOf(leader)
       this.#checkCommitted(leader, batches)
       const replaced = batches.find((batch, index) => batch !== this.source.batches[index])
@@ -155,13 +157,15 @@ export class Mirror {
   }
 
   /** Resolves to true if the log had to go back to the Kafka brokers. */
-  async #reclaimLog(log: LocalMirrorLog): Promise<boolean> {
+  async #reclaimLog(leader: Partition, log: LocalMirrorLog): Promise<boolean> {
     const site = this.#site
     await log.reclaim()
     const { lostRange } = log.state()
     if (!lostRange) return false
+    // A node can be elected before it has followed a truncation that the brokers have.
+    const firstLost = this.batchesOf(leader).find(({ lastOffset }) => lastOffset >= lostRange.from)
     site.demand(
-      site.hasHadPowerCut,
+      site.hasHadPowerCut || (firstLost !== undefined && this.#firstTruncated.has(firstLost)),
       () => `partition ${this.index} reports a loss, although a broker has kept its data`,
     )
     site.note(`partition ${this.index} goes back to its brokers: ${JSON.stringify(lostRange)}`)
@@ -191,8 +195,9 @@ export class Mirror {
   }
 
   /** An offset inside the batch must remove all of it, and the offset gap before it. */
-  async #truncate(log: LocalMirrorLog, { baseOffset, lastOffset, previous }: Batch): Promise<void> {
+  async #truncate(log: LocalMirrorLog, batch: Batch): Promise<void> {
     const site = this.#site
+    const { baseOffset, lastOffset, previous } = batch
     const { logStartOffset } = log.state()
     const isWhole =
       baseOffset <= logStartOffset || site.retention.retentionMs >= 0 || site.retention.retentionBytes >= 0
@@ -204,6 +209,7 @@ export class Mirror {
       sharedEnd: offset,
       policy: 'truncate',
     })
+    this.#firstTruncated.add(batch)
     const expected = Math.min(baseOffset, Math.max((previous?.lastOffset ?? -1) + 1, truncated.logStartOffset))
     site.demand(
       truncated.logEndOffset === expected,
