@@ -3,7 +3,14 @@
 import { test } from 'node:test'
 import { chosenSeed } from '../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../src/core/fakes/seeded-random.ts'
-import { CHANGE_NAMES, type History, nameOf, runHistory, STATES } from '../support/cutover/change-history.ts'
+import {
+  CHANGE_NAMES,
+  type History,
+  HOLD_A_PROMOTE,
+  nameOf,
+  runHistory,
+  STATES,
+} from '../support/cutover/change-history.ts'
 import { ChangingFakes } from '../support/cutover/changing-fakes.ts'
 import { pick } from '../support/scenarios/chance.ts'
 
@@ -31,6 +38,5 @@ test('a cutover completes if the link reconnects to a source whose records are a
   run({ state: 'DRAINING', changes: ['delete records', 'reconnect the link'] }))
 
 test("a cutover ends in time and reports its block while an operator's promote waits", async () => {
-  for (const change of ['leave a transaction open', 'delete the ALLOW'] as const)
-    await run({ state: 'DRAINING', changes: ['promote the mirror', change] })
+  for (const change of HOLD_A_PROMOTE) await run({ state: 'DRAINING', changes: ['promote the mirror', change] })
 })

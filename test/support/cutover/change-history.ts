@@ -112,6 +112,12 @@ export type ChangeName = keyof typeof CHANGES
 export const CHANGE_NAMES = Object.keys(CHANGES) as readonly ChangeName[]
 /** These affect every link to the source. */
 export const OUTAGES: readonly ChangeName[] = ['silence the source', 'revoke Alter']
+/** A promote waits for the operator after these. */
+export const HOLD_A_PROMOTE: readonly ChangeName[] = [
+  'leave a transaction open',
+  'delete the ALLOW',
+  'recreate the topic',
+]
 export const STATES = ['PREPARING', 'BLOCKING', 'DRAINING', 'PROMOTING', 'ROLLING_BACK'] as const
 
 export interface History {
@@ -190,7 +196,7 @@ async function assertWritable(site: ChangingSite, { changes }: History, ended?: 
     // An operator's own promote has no timeout. While it waits, the cutover must keep the block and report it.
     const awaitsPromote =
       changes.includes('promote the mirror') &&
-      changes.some(name => name === 'leave a transaction open' || name === 'delete the ALLOW') &&
+      changes.some(name => HOLD_A_PROMOTE.includes(name)) &&
       ended?.blockedTopics.includes(topic)
     ok(atSource || here || (isChanged && (wasDeleted || awaitsPromote)), `${topic} is writable on neither cluster`)
     const isOperatorsChoice = isChanged && changes.some(name => /the DENY|promote the|mirror over/.test(name))
