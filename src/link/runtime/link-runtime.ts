@@ -27,6 +27,7 @@ import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-re
 import { isFetched } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { SyncWrites } from '../state/sync-writes.ts'
+import { noLastRound } from '../tasks/acls/acl-sync.ts'
 import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
@@ -77,6 +78,7 @@ export class LinkRuntime {
   readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
   readonly withheldAclChanges: WithheldChanges = { latest: undefined }
+  #lastAclRound = noLastRound()
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
@@ -252,10 +254,12 @@ export class LinkRuntime {
   #coordinate(): void {
     const isCoordinator = this.#parts.coordinates()
     if (isCoordinator && !this.#coordinated) for (const task of this.#tasks) task.start()
-    // Another node syncs the groups now, so these rows would be outdated when this node coordinates again.
-    if (!isCoordinator) this.groupStates.clear()
-    if (!isCoordinator) this.withheldAclChanges.latest = undefined
     this.#coordinated = isCoordinator
+    if (isCoordinator) return
+    // Another node syncs the groups and ACLs now, so these would be outdated when this node coordinates again.
+    this.groupStates.clear()
+    this.withheldAclChanges.latest = undefined
+    this.#lastAclRound = noLastRound()
   }
 
   /** Connects, or reconnects if the connection settings changed. Mirrors resume at their log end offsets. */
@@ -322,6 +326,7 @@ export class LinkRuntime {
       schemas: this.schemas,
       sets: this.sets,
       withheldAclChanges: this.withheldAclChanges,
+      lastAclRound: () => this.#lastAclRound,
       writes: this.#writes,
       sides: this.sides,
       selection: this.selection,

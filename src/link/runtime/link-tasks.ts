@@ -71,6 +71,7 @@ export interface TaskedLink {
   readonly schemas: LinkSchemas
   readonly sets: LinkSets
   readonly withheldAclChanges: WithheldChanges
+  readonly lastAclRound: () => LastRound
   readonly writes: SyncWrites
   readonly sides: () => PrimarySides
   readonly selection: () => SharedSelection
@@ -275,7 +276,6 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
 /** ACL sync does not depend on any mirror. It is skipped while the link is paused. */
 function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   const refusals = new AclRefusals(parts)
-  const lastRound: LastRound = { there: new Set(), here: new Set(), inFlight: new Set() }
   return async signal => {
     if (link.configs.must('cluster.link.paused')) return []
     const filters = parseAclFilters(link.configs.must('acl.filters'))
@@ -290,7 +290,7 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
       sides,
       filters,
       refusals,
-      lastRound,
+      lastRound: link.lastAclRound(),
       withheldChanges,
       mayBeUnpublishedFence,
       signal,

@@ -300,6 +300,31 @@ test('a new link coordinator withholds and lists the same changes', async () => 
   await nodes.stop()
 })
 
+test('a returning coordinator does not take a new grant for one that was revoked here in its last term', async () => {
+  const nodes = new TwoNodes()
+  await nodes.start()
+  const granted = 'ALLOW app READ TOPIC other'
+  const syncFromSource = async (acls: readonly string[]): Promise<void> => {
+    nodes.source.acls = { kind: 'acls', acls: acls.map(parse) }
+    await nodes.advance(5000)
+    assertAcls(nodes, acls)
+  }
+  nodes.source.addTopic('orders', 1)
+  await nodes.engines[1].createLink(linkRequest('west', { ...syncing, 'acl.sync.scope': 'ALL' }), linkOptions)
+  await nodes.engines[1].createMirror('west', mirrorRequest('orders'))
+  nodes.source.addTopic('running', 1)
+  await nodes.engines[1].createMirror('west', mirrorRequest('running'))
+  await nodes.mirrorAll()
+  await nodes.engines[1].alterMirrors('west', 'failover', orders)
+  await syncFromSource([granted])
+  await syncFromSource([granted])
+  nodes.changeCoordinator()
+  await syncFromSource([])
+  nodes.changeCoordinator()
+  await syncFromSource([granted])
+  await nodes.stop()
+})
+
 test('a reversed topic is protected until it is a mirror again', async () => {
   const fixture = await mirroredPeers()
   const { east, west } = fixture

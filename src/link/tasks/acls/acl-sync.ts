@@ -41,6 +41,8 @@ export interface LastRound {
   readonly inFlight: ReadonlySet<string>
 }
 
+export const noLastRound = (): LastRound => ({ there: new Set(), here: new Set(), inFlight: new Set() })
+
 export interface AclSyncParts
   extends Pick<
     EngineParts,
