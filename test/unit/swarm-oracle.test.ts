@@ -2,7 +2,9 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { lossText } from '../../src/core/vocabulary/lost-range.ts'
+import { unknownKeysMessage } from '../../src/link/mirror/gaps/gap-incidents.ts'
 import {
+  differences,
   digestOf,
   type Evidence,
   type Row,
@@ -98,4 +100,24 @@ test('fillers may end an early search only before a marker, with a short segment
   deepEqual(searched({}), [])
   for (const other of [{ segmentMs: '3600000' }, { outcome: 'committed' }, { time: 1003 }, { base: 3 }])
     deepEqual(searched(other), ['search'])
+})
+
+// Seed 447029986, with 25 histories in client mode.
+test("a value may outlive a tombstone that never arrived, but only below the source's reported log start", () => {
+  const isRevived = (sourceStart: number, held: number[]) => {
+    const seen = evidence('client', 0)
+    const tombstone = { key: 'key', value: null, timestamp: 1005, transaction: { outcome: 'committed' } }
+    const findings = differences({
+      ...seen,
+      history: { ...seen.history, configs: { 'cleanup.policy': 'compact,delete' } },
+      ledger: new Map<number, unknown>([...seen.ledger, [5, tombstone]]),
+      past: { firstOffset: 0, held: new Set(held) },
+      source: { start: sourceStart, end: 6 },
+      mirror: { ...seen.mirror, isr: [1], replicas: [1] },
+      replicas: new Map([[1, { base: 0, end: 6, rows: [rowAt(4)] }]]),
+      events: [{ event: 'lost_tombstone', reason: unknownKeysMessage(sourceStart) }],
+    } as unknown as Evidence)
+    return findings.some(({ kind }) => kind === 'revived')
+  }
+  deepEqual([isRevived(5, []), isRevived(4, []), isRevived(5, [5])], [false, true, true])
 })

@@ -289,6 +289,15 @@ export function* differences(seen: Evidence): Generator<Finding> {
   if (stop) yield* groupFindings(seen)
 }
 
+/** The link has reported that it had no room for a repair, or that the source could no longer show the value's fate. */
+function mayKeepValue(seen: Evidence, valueOffset: number, tombstoneOffset: number): boolean {
+  const isUnchecked = ({ reason }: HistoryEntry) => valueOffset < Number(/(\d+) cannot be checked/.exec(reason)?.[1])
+  return (
+    hasIncident(seen, 'lost_tombstone', 'no room') ||
+    (!seen.past.held.has(tombstoneOffset) && seen.events.some(isUnchecked))
+  )
+}
+
 /** A compacted mirror has no value for a key that the source has deleted, and deletes no other key. */
 function* keyFindings(seen: Evidence): Generator<Finding> {
   const { ledger, mirror, source } = seen
@@ -299,12 +308,13 @@ function* keyFindings(seen: Evidence): Generator<Finding> {
   const kept = new Set(recordsToKeep(seen).map(([offset]) => offset))
   const lastOfKey = new Map(committedOf(ledger).map(entry => [entry[1].key, entry]))
   for (const [id, { rows }] of seen.replicas) {
-    const values = new Map(rows.filter(row => isVisible(row) && !isAborted(row)).map(([, key, value]) => [key, value]))
+    const lastRows = new Map(rows.filter(row => isVisible(row) && !isAborted(row)).map(row => [row[1], row]))
     for (const [key, [offset, { value }]] of lastOfKey) {
-      const isRevived = value === null && values.get(key) && offset >= source.start
-      if (isRevived && !hasIncident(seen, 'lost_tombstone', 'no room'))
-        yield { kind: 'revived', text: `broker ${id} has a value for ${key}, which was deleted at ${offset}` }
-      if (kept.has(offset) && values.get(key) === null)
+      const [at = -1, , found] = lastRows.get(key) ?? []
+      const isRevived = value === null && found && offset >= source.start
+      if (isRevived && !mayKeepValue(seen, at, offset))
+        yield { kind: 'revived', text: `broker ${id} has a value for ${key} at ${at}, which was deleted at ${offset}` }
+      if (kept.has(offset) && found === null)
         yield { kind: 'foreign', text: `broker ${id} deletes ${key}, whose last record is at ${offset}` }
     }
   }
