@@ -259,7 +259,7 @@ export class LinkRuntime {
     // Another node syncs the groups and ACLs now, so these would be outdated when this node coordinates again.
     this.groupStates.clear()
     this.withheldAclChanges.latest = undefined
-    this.#lastAclRound = noLastRound()
+    this.#lastAclRound = { ...noLastRound(), inFlight: this.#lastAclRound.inFlight }
   }
 
   /** Connects, or reconnects if the connection settings changed. Mirrors resume at their log end offsets. */

@@ -325,6 +325,33 @@ test('a returning coordinator does not take a new grant for one that was revoked
   await nodes.stop()
 })
 
+test('a late creation is undone, also if the coordinator has lost and regained its role meanwhile', async t => {
+  const nodes = new TwoNodes()
+  t.after(() => nodes.stop())
+  await nodes.start()
+  await nodes.engines[2].stop()
+  const regainRole = async (): Promise<void> => {
+    for (const _ of ['lose', 'regain']) {
+      nodes.changeCoordinator()
+      await nodes.settle()
+    }
+  }
+  nodes.source.acls = { kind: 'acls', acls: [parse(WRITER)] }
+  await nodes.engines[1].createLink(linkRequest('west', { ...syncing, 'acl.sync.scope': 'ALL' }), linkOptions)
+  await nodes.advance(5000)
+  nodes.lateRequestsMs = 30_000
+  nodes.cluster.changeAcls(() => [])
+  await regainRole()
+  assertAcls(nodes, [WRITER])
+  await regainRole()
+  nodes.source.acls = { kind: 'acls', acls: [] }
+  await nodes.advance(5000)
+  assertAcls(nodes, [])
+  nodes.cluster.changeAcls(() => [parse(WRITER)])
+  await nodes.advance(40_000)
+  assertAcls(nodes, [])
+})
+
 test('a reversed topic is protected until it is a mirror again', async () => {
   const fixture = await mirroredPeers()
   const { east, west } = fixture
