@@ -414,6 +414,7 @@ export class Engine implements api.LinkEngine {
   }
 
   #began(): void {
+    this.#context.topicConfigs.forgetAll()
     void this.#reconciler.run()
     this.#publisher?.start()
     this.#context.nodes.reports.start()

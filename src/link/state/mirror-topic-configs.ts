@@ -282,6 +282,12 @@ export class MirrorTopicConfigs {
     return [...changes.keys()]
   }
 
+  /** A new term must begin with this, because another link coordinator may have synced newer values. */
+  forgetAll(): void {
+    this.#followed.clear()
+    this.#readForStop.clear()
+  }
+
   /** Forgets the topics that are no longer mirrors. */
   forgetOthers(): void {
     for (const known of [this.#followed, this.#readForStop])
