@@ -413,8 +413,18 @@ export class Engine implements api.LinkEngine {
     this.#options.destination.holdBack?.set(visibleEndsOf(this.#desired))
   }
 
-  #began(): void {
+  /**
+   * What a coordinator has seen is outdated after another node's term. This runs when a term begins too, because a
+   * round of the last term may have finished after its end.
+   */
+  #forgetTerm(): void {
     this.#context.topicConfigs.forgetAll()
+    this.#context.chains.forgetLearned()
+    this.#reconciler.forgetTerm()
+  }
+
+  #began(): void {
+    this.#forgetTerm()
     void this.#reconciler.run()
     this.#publisher?.start()
     this.#context.nodes.reports.start()
@@ -426,6 +436,7 @@ export class Engine implements api.LinkEngine {
   }
 
   #ended(): void {
+    this.#forgetTerm()
     this.#publisher?.pause()
     this.lagHistory.stop()
     this.balancer.stop()

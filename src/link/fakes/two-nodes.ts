@@ -116,6 +116,7 @@ export class TwoNodes {
   #newEngine(node: NodeId): Engine {
     return new Engine({
       stateLog: this.#stateLog(node),
+      statusLog: this.cluster.statusLog(new CrashingProcess()),
       destination: this.#destination(node),
       nodes: this.#otherNodes(node),
       sources: this.source,

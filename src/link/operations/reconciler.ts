@@ -42,6 +42,11 @@ export class Reconciler {
     return this.#runtimes.get(linkId)
   }
 
+  /** Does not wait for a round, which can outlast another node's whole term. */
+  forgetTerm(): void {
+    for (const runtime of this.#runtimes.values()) runtime.forgetTerm()
+  }
+
   /** Resolves after a complete round that began after this call. */
   async run(): Promise<void> {
     if (this.#stopped) return

@@ -250,16 +250,21 @@ export class LinkRuntime {
     })
   }
 
+  /** Forgets what this node has seen as the link coordinator. */
+  forgetTerm(): void {
+    this.#coordinated = false
+    this.status?.forget()
+    this.schemas.forgetTerm()
+    this.groupStates.clear()
+    this.withheldAclChanges.latest = undefined
+    this.#lastAclRound = { ...noLastRound(), inFlight: this.#lastAclRound.inFlight }
+  }
+
   /** Starts the tasks at once when this node becomes the link coordinator. */
   #coordinate(): void {
     const isCoordinator = this.#parts.coordinates()
     if (isCoordinator && !this.#coordinated) for (const task of this.#tasks) task.start()
     this.#coordinated = isCoordinator
-    if (isCoordinator) return
-    // Another node syncs the groups and ACLs now, so these would be outdated when this node coordinates again.
-    this.groupStates.clear()
-    this.withheldAclChanges.latest = undefined
-    this.#lastAclRound = { ...noLastRound(), inFlight: this.#lastAclRound.inFlight }
   }
 
   /** Connects, or reconnects if the connection settings changed. Mirrors resume at their log end offsets. */

@@ -190,15 +190,9 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       work: promotionRound(parts, link, finalSync),
     },
   }
-  return Object.entries(tasks).map(([name, { work, ...options }]) => {
+  return Object.entries(tasks).map(([name, options]) => {
     const runsHere = () => taskRows[name as TaskName].isLocal || parts.coordinates()
-    return new SyncTask({
-      name,
-      ...options,
-      clock,
-      logger,
-      work: async signal => (runsHere() ? await work(signal) : []),
-    })
+    return new SyncTask({ name, ...options, runsHere, clock, logger })
   })
 }
 

@@ -282,7 +282,6 @@ export class MirrorTopicConfigs {
     return [...changes.keys()]
   }
 
-  /** A new term must begin with this, because another link coordinator may have synced newer values. */
   forgetAll(): void {
     this.#followed.clear()
     this.#readForStop.clear()

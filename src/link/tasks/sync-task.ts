@@ -14,6 +14,8 @@ export interface SyncTaskOptions {
   readonly work: (signal: AbortSignal) => Promise<readonly TaskError[]>
   /** Called before every run, which is skipped if it returns false. The default is true. */
   readonly isConfigured?: () => boolean
+  /** False while another node runs the task. A run is then skipped, and is no success. The default is true. */
+  readonly runsHere?: () => boolean
   /** The backoff after `failures` consecutive runs with errors. The period caps it, and the default is 5 seconds. */
   readonly retryMs?: (errors: readonly TaskError[], failures: number) => number
   readonly clock: Clock
@@ -86,17 +88,18 @@ export class SyncTask {
   async #run(): Promise<void> {
     const { work, clock } = this.#options
     const { signal } = this.#stopping
+    const isDue = this.isConfigured && (this.#options.runsHere?.() ?? true)
     let errors: readonly TaskError[]
     try {
       // Await even when there is no work, so that `start` assigns `#running` before this method clears it.
-      errors = await (this.isConfigured ? work(signal) : Promise.resolve([]))
+      errors = await (isDue ? work(signal) : Promise.resolve([]))
     } catch (error) {
       errors = [taskErrorOf(error)]
     }
     this.#running = undefined
     if (signal.aborted) return
     this.#logChanges(bounded(errors))
-    if (errors.length === 0 && this.isConfigured) this.#lastSuccessMs = clock.nowMs()
+    if (errors.length === 0 && isDue) this.#lastSuccessMs = clock.nowMs()
     this.#failures = errors.length === 0 ? 0 : this.#failures + 1
     if (this.#again) return this.start()
     const { periodMs, retryMs = () => retryAfterErrorsMs } = this.#options

@@ -46,6 +46,12 @@ export class KnownChains {
     if (!this.#learned.has(textOf(mirror))) this.#assumed.set(textOf(mirror), chain)
   }
 
+  /** The learned chains become fallbacks, which `recall` can replace. */
+  forgetLearned(): void {
+    for (const [text, chain] of this.#learned) this.#assumed.set(text, chain)
+    this.#learned.clear()
+  }
+
   /** Forgets the chains of all other mirrors. */
   keep(mirrors: Iterable<ChainedMirror>): void {
     const kept = new Set([...mirrors].map(textOf))

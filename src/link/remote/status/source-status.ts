@@ -22,6 +22,8 @@ const absentMs = 60_000
 /** The interval of full rereads. A reader that falls behind can miss tombstones, which compaction removes. */
 const wholeAgainMs = 60 * 60_000
 
+const UNREAD: SourceStatusView = { kind: 'failed', error: new Error('it has not been read yet'), contents: undefined }
+
 /** What has been read of the topic so far. */
 interface Reading {
   readonly topicId: Uuid
@@ -48,7 +50,7 @@ export class SourceStatus {
   #whole: Reading | undefined
   /** The read that the next call continues. */
   #reading: Reading | undefined
-  #view: SourceStatusView = { kind: 'failed', error: new Error('it has not been read yet'), contents: undefined }
+  #view = UNREAD
   /** When the reading of `#view` began. */
   #viewMs = Number.NEGATIVE_INFINITY
   /** The number of reads started. */
@@ -76,6 +78,12 @@ export class SourceStatus {
     return isThere || this.#options.clock.monotonicMs() - this.#viewMs >= absentMs
       ? this.newest()
       : this.#queue.run(() => this.#view)
+  }
+
+  /** No result has the contents that were read so far, until a read has reached the log end again. */
+  forget(): void {
+    this.#whole = undefined
+    this.#view = UNREAD
   }
 
   /** Aborts the read in flight. */

@@ -76,14 +76,21 @@ export class LinkSchemas {
    */
   changed(): boolean {
     this.#status = undefined
-    const coordinates = this.#parts.coordinates()
-    const key = coordinates && this.isActive ? `${this.#isPaused}${this.#text}${this.#rules().key}` : undefined
-    if (!coordinates) this.#forget()
+    const key =
+      this.#parts.coordinates() && this.isActive ? `${this.#isPaused}${this.#text}${this.#rules().key}` : undefined
     if (this.#isPaused) this.#round = undefined
     if (key === this.#key) return false
     this.#key = key
     this.#interrupt.abort()
     return true
+  }
+
+  /** Also interrupts the round in flight. */
+  forgetTerm(): void {
+    this.#forget()
+    this.#status = undefined
+    this.#key = undefined
+    this.#interrupt.abort()
   }
 
   /** The periodic round. Returns all errors. */
