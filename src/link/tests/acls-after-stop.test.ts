@@ -15,6 +15,7 @@ import { mirroredPeers, runAction, states } from '../fakes/reversed-peers.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding, FenceAcl } from '../ports/index.ts'
+import { LinkChanges } from '../state/link-changes.ts'
 
 const syncing = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
 const linkOptions = { validateOnly: false, validateLink: true }
@@ -350,6 +351,22 @@ test('a late creation is undone, also if the coordinator has lost and regained i
   nodes.cluster.changeAcls(() => [parse(WRITER)])
   await nodes.advance(40_000)
   assertAcls(nodes, [])
+})
+
+test('an entry that the operator revokes and grants again during a round is not deleted', async t => {
+  const fixture = await stopped([WRITER])
+  const { cluster } = fixture
+  cluster.changeAcls(() => [])
+  // The round has found the entry missing when it records that both clusters have had it.
+  const { append } = LinkChanges.prototype
+  t.mock.method(LinkChanges.prototype, 'append', function (this: LinkChanges, ...args: Parameters<typeof append>) {
+    if (aclsOf(cluster).length === 0) cluster.changeAcls(() => [parse(WRITER)])
+    t.mock.restoreAll()
+    return append.apply(this, args)
+  })
+  await syncFrom(fixture, [WRITER])
+  assertAcls(fixture, [WRITER])
+  deepEqual(fixture.engine.listOwnedAcls('west'), [])
 })
 
 test('a reversed topic is protected until it is a mirror again', async () => {

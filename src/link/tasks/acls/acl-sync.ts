@@ -198,11 +198,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const wanted = atSource.filter(acl => isAclSelected(parts.filters, acl))
   const absent = wanted.filter(acl => !present.has(aclText(acl)))
   const creations = withheldCreations(access, absent, direction)
-  // The link is about to disown the entries that were deleted here, and must not take them for new ones afterwards.
-  await recordCommon(
-    parts,
-    creations.map(({ acl }) => acl).filter(acl => parts.desired.ownsAcl(parts.linkId, acl)),
-  )
+  await giveUp(parts, creations)
   const selected = except(wanted, creations)
   const ignored = selected.filter(isIgnored)
   const supported = selected.filter(acl => !isIgnored(acl))
@@ -216,7 +212,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const refusedOthers = await createMissing(parts, [...placeholders, ...allows], present)
   await adoptFenceAllows(parts, allows)
 
-  const keep = [...except(atSource, creations).filter(acl => !withheld.has(acl)), ...placeholders]
+  const keep = [...atSource.filter(acl => !withheld.has(acl)), ...placeholders]
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
   await deleteSurplus(parts, surplus)
@@ -233,6 +229,16 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
     ...except([...withheld], deletions).map(withheldError),
     ...surplus.flatMap(acl => refused(parts, acl, 'INTERNAL_ERROR')),
   ]
+}
+
+/**
+ * Disowns the entries that were deleted here, and records them so that they do not count as new afterwards. It deletes
+ * none, because the operator may have created one again since the listing.
+ */
+async function giveUp(parts: AclSyncParts, creations: readonly WithheldChange[]): Promise<void> {
+  const owned = creations.map(({ acl }) => acl).filter(acl => parts.desired.ownsAcl(parts.linkId, acl))
+  await recordCommon(parts, owned)
+  for (const portion of portions(owned.filter(acl => !isInFlight(parts, acl)))) await disown(parts, portion)
 }
 
 /** The entries that none of the changes affects. */
