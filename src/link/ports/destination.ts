@@ -206,6 +206,8 @@ export interface DestinationAdmin {
   createAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
   /** Resolves to the ACLs that could not be deleted. An ACL that does not exist is no refusal. */
   deleteAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]>
+  /** Like `deleteAcls` for entries that others have deleted, but sends no deletion. Present if the adapter keeps records. */
+  forgetAcls?(acls: readonly AclBinding[]): Promise<unknown>
   readonly handOver: HandOver
   readonly fence?: FenceAdmin | undefined
   readonly takeover: Takeover

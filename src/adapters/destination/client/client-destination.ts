@@ -254,6 +254,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     alterTopicConfigs: async (topicId, changes) => await cache.configs.alter(cache.requireTopic(topicId), changes),
     createAcls: acls => fence.acls.create(acls),
     deleteAcls: acls => fence.acls.deleteAcls(acls),
+    forgetAcls: acls => fence.acls.deleteAcls(acls, { areGone: true }),
     finishCalls: calls,
     poll: () => cache.poll(),
     async close() {

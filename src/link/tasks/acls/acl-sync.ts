@@ -238,7 +238,10 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
 async function giveUp(parts: AclSyncParts, creations: readonly WithheldChange[]): Promise<void> {
   const owned = creations.map(({ acl }) => acl).filter(acl => parts.desired.ownsAcl(parts.linkId, acl))
   await recordCommon(parts, owned)
-  for (const portion of portions(owned.filter(acl => !isInFlight(parts, acl)))) await disown(parts, portion)
+  for (const portion of portions(owned.filter(acl => !isInFlight(parts, acl)))) {
+    await parts.admin().forgetAcls?.(portion.filter(acl => !parts.desired.isAclOwnedByAnother(parts.linkId, acl)))
+    await disown(parts, portion)
+  }
 }
 
 /** The entries that none of the changes affects. */

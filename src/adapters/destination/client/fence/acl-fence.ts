@@ -263,7 +263,7 @@ export class AclFence {
   }
 
   /** A synced ACL that the fence needs is not deleted, but belongs to the fence from then on. */
-  deleteAcls(acls: readonly AclBinding[]): Promise<readonly AclRefusal[]> {
+  deleteAcls(acls: readonly AclBinding[], { areGone } = { areGone: false }): Promise<readonly AclRefusal[]> {
     return this.#queue.run(async () => {
       const mirrors = this.#denied.keys()
       await this.#provide(mirrors, { going: acls })
@@ -277,9 +277,9 @@ export class AclFence {
         acl => (isNeeded(acl) ? 'kept' : 'deleted'),
       )
       await this.#updateDenied(kept, 'add')
-      const refused = await this.#acls.deleteAcls(deleted)
+      const refused = areGone ? [] : await this.#acls.deleteAcls(deleted)
       await this.#withheld.setSynced(
-        deleted.filter(acl => grantsWriteToEveryone(acl) && !this.#acls.has(acl)),
+        deleted.filter(acl => grantsWriteToEveryone(acl) && (areGone || !this.#acls.has(acl))),
         false,
       )
       await this.#provide(mirrors)

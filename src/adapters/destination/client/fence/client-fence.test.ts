@@ -148,6 +148,16 @@ test("a grant for everyone that was synced before a mirror existed is withheld t
   ok(bench.allows('anyone', 'WRITE', 'orders'))
 })
 
+test("a grant for everyone that the link has forgotten is the operator's", async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const grant = allow('*', 'app.', prefixed)
+  await destination.createAcls([grant])
+  await destination.forgetAcls?.([grant])
+  await createMirror(destination, 'app.new')
+  ok(bench.allows('anyone', 'WRITE', 'app.later'))
+})
+
 test('a withheld grant that the source drops is never created', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
