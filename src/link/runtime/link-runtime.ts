@@ -255,6 +255,8 @@ export class LinkRuntime {
     this.#coordinated = false
     this.status?.forget()
     this.schemas.forgetTerm()
+    this.stranded.forget()
+    this.autoCreation.listed = new Map()
     this.groupStates.clear()
     this.withheldAclChanges.latest = undefined
     this.#lastAclRound = { ...noLastRound(), inFlight: this.#lastAclRound.inFlight }

@@ -12,7 +12,7 @@ import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
 import type { PrimarySides } from '../remote/status/primary-sides.ts'
-import { isOutage, mayHaveUnpublishedFence, trueConfigs } from '../remote/status/source-chain.ts'
+import { isOutage, mayHaveUnpublishedFence, type SourceStatusView, trueConfigs } from '../remote/status/source-chain.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { createsMirrors, type SharedSelection } from '../remote/topics/shared-selection.ts'
@@ -232,6 +232,10 @@ function partitionRound(parts: EngineParts, link: TaskedLink): Round {
   return (mirrors, signal) => syncPartitions({ ...of, signal }, mirrors)
 }
 
+function requireRead(view: SourceStatusView): void {
+  if (isOutage(view) && view.contents === undefined) throw view.error
+}
+
 function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   const { logger } = parts
   const guarded = whileMirrored(parts, link)
@@ -253,7 +257,7 @@ function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
     const view = await link.status.recent()
     // The source may override configs of its own mirrors and publish the true values in its status topic. Syncing
     // before that is read could copy the overrides.
-    if (isOutage(view) && view.contents === undefined) throw view.error
+    requireRead(view)
     const trueConfigsOf = ({ sourceTopic, sourceTopicId }: MirrorRecord) =>
       trueConfigs(view, { name: sourceTopic, topicId: sourceTopicId })
     const isMirrored = (record: MirrorRecord) => {
@@ -274,8 +278,13 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     if (link.configs.must('cluster.link.paused')) return []
     const filters = parseAclFilters(link.configs.must('acl.filters'))
     const view = await link.status.recent()
-    if (isOutage(view) && view.contents === undefined) throw view.error
-    const { linkId, source, configs, sides, withheldAclChanges: withheldChanges } = link
+    requireRead(view)
+    const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
+    // A new term can begin during the round. Without the peer's status, its copy of a revoked entry would look new.
+    const sides = (): PrimarySides => {
+      requireRead(link.status.latest)
+      return link.sides()
+    }
     const mayBeUnpublishedFence = unpublishedFences(parts, linkId, view)
     const of = {
       linkId,

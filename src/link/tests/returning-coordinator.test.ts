@@ -4,8 +4,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { randomUuid } from '../../core/uuid.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { syncing } from '../fakes/groups-fixture.ts'
+import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { published } from '../fakes/published-status.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import { SourceError, type StateRecord } from '../ports/index.ts'
@@ -153,4 +155,71 @@ test("it reports no success of a sync for the time of node 2's term", async t =>
   await pass(nodes, 2)
   const task = nodes.engines[1].describeLink('west').tasks.find(({ name }) => name === 'TopicConfigsSync')
   ok(task?.lastSuccessMs && task.lastSuccessMs <= outageMs, `${task?.lastSuccessMs}`)
+})
+
+test('it does not report the stranded records of its last term', async t => {
+  const nodes = withSourceTopic(HOUR)
+  await mirror(t, nodes)
+  const failover = alter(nodes, 'failover')
+  await pass(nodes, 12)
+  await failover
+  const stranded = () => nodes.engines[1].describeMirror('west', 'orders').stranded
+  equal(stranded()?.records, 0)
+  nodes.changeCoordinator()
+  nodes.source.failure = OUTAGE
+  nodes.changeCoordinator()
+  await pass(nodes, 2)
+  equal(stranded(), null)
+})
+
+test("an ACL round that outlasts a term does not restore a revoked grant from the standby's copy", async t => {
+  const pair = new PeerFixture()
+  t.after(() => pair.stop())
+  const { east, west } = pair
+  const listeners = new Set<() => void>()
+  const leadership = {
+    ...{ term: 1, lateRequestsMs: 0, position: 0, onProposal() {}, async reached() {}, async caughtUp() {} },
+    onChanged(listener: () => void) {
+      listeners.add(listener)
+      return () => listeners.delete(listener)
+    },
+  }
+  const stateLog = east.cluster.stateLog.bind(east.cluster)
+  east.cluster.stateLog = process => ({ ...stateLog(process), leadership }) as never
+  const gates: Partial<Record<'acls' | 'status', PromiseWithResolvers<void>>> = {}
+  const open = west.asSource.open.bind(west.asSource)
+  west.asSource.open = (...settings) => {
+    const cluster = open(...settings)
+    return {
+      ...cluster,
+      describeAcls: signal => cluster.describeAcls(signal).finally(() => gates.acls?.promise),
+      listOffsets: (topic, ...query) =>
+        cluster.listOffsets(topic, ...query).finally(() => topic === statusTopicName && gates.status?.promise),
+    }
+  }
+  const aclSync = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
+  for (const side of [east, west]) {
+    side.showsAcls = true
+    await side.start()
+  }
+  await east.link('twin', { ...aclSync, 'acl.sync.ms': '1000' })
+  await west.link('twin', { ...aclSync, 'acl.sync.ms': '30000' })
+  east.cluster.addTopic('orders', 1)
+  await west.engine.createMirror('twin', mirrorRequest('orders'))
+  const grant = 'ALLOW app WRITE TOPIC orders'
+  createAcls(east, grant)
+  await pair.pass(37_000)
+  ok(hasAcl(west, grant))
+  deleteAcls(east, grant)
+  gates.acls = Promise.withResolvers()
+  await pair.pass(1200)
+  gates.status = Promise.withResolvers()
+  leadership.term++
+  for (const listener of listeners) listener()
+  for (const gate of [gates.acls, gates.status]) {
+    await pair.pass(100, 100)
+    gate.resolve()
+  }
+  await pair.pass(70_000)
+  deepEqual([hasAcl(east, grant), hasAcl(west, grant)], [false, false])
 })

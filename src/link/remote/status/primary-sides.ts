@@ -39,6 +39,8 @@ interface Parts {
 export class PrimarySides {
   /** The other half of a bidirectional link. Undefined if there is none, or its status has not been read. */
   readonly peer: LinkStatus | undefined
+  /** True if the link is bidirectional, and no read of the remote status has succeeded. */
+  readonly isPeerUnknown: boolean
   /** The topics that the peer creates mirrors of. */
   readonly peerSelection: readonly NameFilter[]
   readonly topics: readonly LinkedTopic[]
@@ -52,6 +54,7 @@ export class PrimarySides {
     const found = link && contents && peerOf({ kind: 'read', contents }, link, parts.destination.clusterId)
     const peer = found?.kind === 'linked' ? found : undefined
     this.peer = peer?.link
+    this.isPeerUnknown = link?.mode === 'BIDIRECTIONAL' && view?.kind === 'failed' && !contents
     this.peerSelection = parsePublishedFilters(this.peer?.topicFilters, 'topicFilters') ?? []
     this.topics = linkedTopics(parts, parts.desired.mirrorsOf(linkId), peer?.contents.mirrorsOfLink(linkId) ?? [])
     this.#byName = new Map(this.topics.map(topic => [topic.name, topic]))

@@ -34,7 +34,7 @@ export function unbackedOffsets(parts: Parts, topics: SyncedTopics): Map<string,
       .groupOffsets(linkId, group)
       .filter(own => own.wasAtSource && !own.source && topics.isSynced(own.topic, own.partition))
     if (offsets.length === 0 || !isSelectedFor(filtersNow(), group.slice(groupPrefix.length), 'LOCAL_MIRROR')) continue
-    if (!isSyncedBack(parts.sides(), group)) found.set(group, offsets)
+    if (!parts.sides().isPeerUnknown && !isSyncedBack(parts.sides(), group)) found.set(group, offsets)
   }
   return found
 }

@@ -50,6 +50,10 @@ export class StrandedRecords {
     return this.#found.get(stopKey(mirror))
   }
 
+  forget(): void {
+    this.#found.clear()
+  }
+
   /** Checks all stopped mirrors. A topic that cannot be checked keeps its last result. */
   async check(
     link: { readonly source: SourceCluster; readonly status: SourceStatus },
