@@ -80,11 +80,11 @@ test('a search may miss a record that the brokers have lost, but only in the fir
   deepEqual(twoAudits(4), [['search'], ['search']])
 })
 
-// Seed 959695328, with 25 histories in client mode.
+// Seeds 959695328 and 495752681, with 25 histories in client mode.
 test('fillers may end an early search only before a marker, with a short segment.ms, and while they are stored', () => {
-  const searched = ({ segmentMs = '2000', outcome = 'aborted', time = 2, base = 0 }) => {
+  const searched = ({ segmentMs = '2000', outcome = 'aborted', time = 2, base = 0, first = 3 }) => {
     const seen = evidence('client', 3)
-    const ledger = new Map([...seen.ledger].filter(([offset]) => offset >= 3))
+    const ledger = new Map([...seen.ledger].filter(([offset]) => offset >= first))
     ledger.set(3, { ...ledger.get(3), transaction: { outcome } } as never)
     const rows = (outcome === 'aborted' ? [4] : [3, 4]).map(rowAt)
     return findingNothing({
@@ -97,7 +97,7 @@ test('fillers may end an early search only before a marker, with a short segment
       times: [time],
     })
   }
-  deepEqual(searched({}), [])
+  deepEqual([searched({}), searched({ first: 0, time: 1002 })], [[], []])
   for (const other of [{ segmentMs: '3600000' }, { outcome: 'committed' }, { time: 1003 }, { base: 3 }])
     deepEqual(searched(other), ['search'])
 })

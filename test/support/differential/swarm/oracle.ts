@@ -221,13 +221,16 @@ function storesDeletedMarker(seen: Evidence): boolean {
 
 /**
  * If client mode's first offset after its fillers gets a marker, a short `segment.ms` leaves them in a segment of their
- * own. That ends the searches for a time before the source's first record, until the broker removes it.
+ * own. That ends the searches for a time before the first record, until the broker removes it.
  */
 function storesFillerSegment(seen: Evidence, time: number): boolean {
   const { mode, history, ledger, mirror, past } = seen
   const segmentMs = history.mirrorConfigs['segment.ms'] ?? history.configs['segment.ms']
-  const [offset, first] = ledger.entries().next().value ?? []
-  const beginsWithMarker = offset === mirror.start && first?.transaction.outcome === 'aborted' && time < first.timestamp
+  const [offset, first] = ledger.entries().find(([at]) => at >= mirror.start) ?? []
+  const beginsWithMarker =
+    first !== undefined &&
+    (offset !== mirror.start || first.transaction.outcome === 'aborted') &&
+    time < first.timestamp
   const isStored = Math.min(past.base ?? 0, lowestBase(seen)) < mirror.start
   return mode === 'client' && Number(segmentMs) < 3_600_000 && beginsWithMarker && isStored
 }
@@ -238,6 +241,13 @@ const isJustRefetched = ({ events, past }: Evidence, offset: number): boolean =>
     const [, from, to] = /lost offsets (\d+) to (\d+)/.exec(reason) ?? []
     return event === 'lost_replicas' && timeMs > (past.auditedMs ?? 0) && offset >= Number(from) && offset <= Number(to)
   })
+
+/** What a search depends on, because the replicas' files are gone after the run. */
+function extentOf({ mirror, replicas }: Evidence): string {
+  const [offset, , , timestamp] = mirror.rows?.[0] ?? []
+  const bases = Array.from(replicas, ([id, { base }]) => `${base} on broker ${id}`).join(', ')
+  return `The log starts at ${mirror.start}, and its first record is at ${offset} with time ${timestamp}. Broker ${mirror.leader} leads. The first segment begins at ${bases}`
+}
 
 /** Like the source, a search returns the first record at or after its time, or a marker or removable record before it. */
 function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Generator<Finding> {
@@ -257,7 +267,7 @@ function* wrongSearches(seen: Evidence, kept: readonly [number, Written][]): Gen
     if (isLate || (read.get(found) ?? time) < time)
       return yield {
         kind: 'search',
-        text: `a search for ${time} returns ${found}, and the first such record is at ${first}`,
+        text: `a search for ${time} returns ${found}, and the first such record is at ${first}. ${extentOf(seen)}`,
       }
   }
 }
