@@ -2,6 +2,7 @@
  * The rules of the swarm. They compare what the source acknowledged with what Kafka's clients read and what each replica
  * stores. Of Lockstep's own statements they use only incidents, which excuse a difference that the source has caused.
  */
+import { RETENTION_KEYS } from '../../../../src/core/vocabulary/retention-limits.ts'
 import type { HistoryEntry } from '../../scenarios/mirror-link.ts'
 import type { Ledger, Written } from '../topic-run.ts'
 import type { Configs, Mode } from './options.ts'
@@ -116,7 +117,11 @@ function limitOf(seen: Evidence, name: 'retention.ms' | 'retention.bytes'): numb
   const { history, sourceConfigs, stop } = seen
   const keeps = stop === 'failover' && 'mirror.keep.retention.on.failover' in history.link.configs
   const synced = stop && !keeps ? sourceConfigs[name] : undefined
-  const limit = syncs(history.link, name) ? synced : history.mirrorConfigs[name]
+  // A mirror that has only followed its source gets both of the source's limits when it stops.
+  const isSynced = (key: string) => syncs(history.link, key)
+  const isFollowing =
+    RETENTION_KEYS.some(isSynced) && RETENTION_KEYS.every(key => isSynced(key) || !history.mirrorConfigs[key])
+  const limit = isSynced(name) || isFollowing ? synced : history.mirrorConfigs[name]
   return limit !== undefined && policyOf(seen).includes('delete') ? Number(limit) : Infinity
 }
 
