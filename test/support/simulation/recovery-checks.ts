@@ -81,11 +81,12 @@ export function watchRecovery(fixture: SimulationFixture, topics: readonly strin
 /** The source topics that the link selects, and of which the destination has never had a record. */
 function unmirroredTopics(fixture: SimulationFixture, link: LinkName): SourceTopicModel[] {
   return [...fixture.east.topics.values()].filter(
-    ({ name, wasDenied }) =>
+    ({ name, wasDenied, wasHidden }) =>
       link === 'east' &&
       name.startsWith('auto-') &&
       name !== excludedTopic &&
       !wasDenied &&
+      !wasHidden &&
       !fixture.deletedMirrors.has(name) &&
       !fixture.cluster.topicNamed(name),
   )

@@ -87,6 +87,7 @@ class SimulatedSourceCluster implements SourceCluster {
   async describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]> {
     const { topics, forbidden, describedMs, clock } = this.#parts.model
     await this.#query(signal)
+    for (const topic of topics.values()) if (names === 'all' && forbidden.has(topic.name)) topic.wasHidden = true
     const wanted = names === 'all' ? [...topics.keys()].filter(name => !forbidden.has(name)) : names
     return wanted.flatMap(name => {
       if (forbidden.has(name)) throw new SourceError('authorization', `the link may not describe ${name}`)

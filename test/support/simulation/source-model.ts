@@ -18,6 +18,8 @@ export interface SourceTopicModel {
   readonly configs: Map<string, string>
   /** A fetch was refused for lack of a permission. */
   wasDenied?: true
+  /** A listing has omitted it for that reason, so the link could not know of it. */
+  wasHidden?: true
   deletedMs?: number
 }
 
