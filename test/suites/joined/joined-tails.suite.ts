@@ -187,7 +187,14 @@ test('retention keeps, and searches find, records behind a deleted or emptied se
   })
   ok((await startOf('by-size')) <= limit)
   deepStrictEqual(await stateOf(here, 'by-time'), await stateOf(there, 'by-time'))
-  strictEqual((await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])).outcome, 'EQUAL')
+  // Retention can delete one more range, and a verification rightly reports records that go while it runs.
+  const verification = await eventually(async () => {
+    const start = await startOf('by-size')
+    const found = await verifyMirrors(nodes[0], own.name, ['by-size', 'by-time'])
+    strictEqual(await startOf('by-size'), start)
+    return found
+  })
+  strictEqual(verification.outcome, 'EQUAL', JSON.stringify(verification))
   for (const topic of topics) await here.deleteTopic(topic)
 })
 
