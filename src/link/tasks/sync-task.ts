@@ -88,9 +88,10 @@ export class SyncTask {
   async #run(): Promise<void> {
     const { work, clock } = this.#options
     const { signal } = this.#stopping
-    const isDue = this.isConfigured && (this.#options.runsHere?.() ?? true)
+    let isDue = false
     let errors: readonly TaskError[]
     try {
+      isDue = this.isConfigured && (this.#options.runsHere?.() ?? true)
       // Await even when there is no work, so that `start` assigns `#running` before this method clears it.
       errors = await (isDue ? work(signal) : Promise.resolve([]))
     } catch (error) {
