@@ -289,6 +289,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
       const found = topic && partitionOf(topic, partition)
       return found && { topic: topic.name, leader: found.leader, leaderEpoch: found.leaderEpoch }
     },
+    isDeleted: topicId => cache.topics.isDeleted(topicId),
     refresh: topicId => cache.refresh(topicId),
     idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,

@@ -278,6 +278,26 @@ test('a foreign record in an idle log fails the mirror, until the operator has d
   fixture.assertExact()
 })
 
+test('a log that was opened before its node had described the topic is checked, drained and finished', async () => {
+  const describeLate = (fixture: MirrorFixture) => {
+    fixture.describedAtMs = fixture.clock.monotonicMs() + 2500
+  }
+  const idle = await mirrored('rr', describeLate)
+  idle.fixture.writeForeign()
+  await idle.fixture.until(() => idle.fixture.failures.size > 0)
+  assert.match(idle.fixture.failures.get(0) ?? '', /^another client has written offsets 2 to 2 of the mirror/)
+
+  const { fixture, node, log, clock } = await mirrored('o', describeLate)
+  fixture.produce('o')
+  await failNext(fixture, 'Produce', { kind: 'delay', ms: 2000 })
+  node.mirroring.abort()
+  assert.equal(await fixture.result(node.appender.drain()), false)
+  await fixture.result(node.appender.finish(TOPIC_ID, 0, { startOffset: 0 }))
+  const finishedEnd = log.logEnd
+  await clock.advance(2 * REQUEST_TIMEOUT_MS)
+  assert.equal(log.logEnd, finishedEnd)
+})
+
 for (const [what, api, pattern] of [
   ['five batches', 'Produce', 'r'.repeat(40)],
   ['a request of markers', 'WriteTxnMarkers', '-'.repeat(1100)],

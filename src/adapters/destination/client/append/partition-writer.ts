@@ -106,7 +106,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   /** True if the mirror is stopped, or its topic is deleted. */
   get isObsolete(): boolean {
     const { log, facts } = this.#cursor
-    return facts.get('finished') !== undefined || !this.#options.topics.routeOf(log.topicId, 0)
+    return facts.get('finished') !== undefined || this.#options.topics.isDeleted(log.topicId)
   }
 
   /** True if the topic has become a mirror again. The position of this writer is then that of the earlier mirror. */

@@ -42,6 +42,8 @@ export interface Route {
 export interface WriterTopics {
   /** Undefined if the partition is unknown. */
   routeOf(topicId: Uuid, partition: number): Route | undefined
+  /** True once the brokers have denied that the topic exists. */
+  isDeleted(topicId: Uuid): boolean
   /** Requests the topic's metadata again. Concurrent calls share a request. */
   refresh(topicId: Uuid): Promise<void>
   /** The id of the topic that has this name at the broker, if there is one. */

@@ -57,6 +57,8 @@ export class MirrorFixture {
   configs: Readonly<Record<string, string>> = {}
   /** The cleanup policy that the nodes see until they reload the configs. */
   stalePolicy: string | undefined
+  /** The nodes have no metadata of the topic before this time. */
+  describedAtMs = 0
   /** The offsets in a fetch response. */
   fetchSize: () => number = () => 1000
   #tenures = 0
@@ -273,9 +275,10 @@ export class MirrorFixture {
     let routes = current()
     let suspended: string | undefined
     return {
-      routeOf: (_, partition) => routes[partition],
+      routeOf: (_, partition) => (this.clock.monotonicMs() < this.describedAtMs ? undefined : routes[partition]),
+      isDeleted: topicId => topicId !== this.topicId,
       refresh: async () => {
-        await sleep(this.clock, 5)
+        await sleep(this.clock, Math.max(5, this.describedAtMs - this.clock.monotonicMs()))
         routes = current()
       },
       denialOf: () => undefined,
