@@ -89,14 +89,15 @@ export class SyncTask {
     const { work, clock } = this.#options
     const { signal } = this.#stopping
     let isDue = false
-    let errors: readonly TaskError[]
+    let round: Promise<readonly TaskError[]>
     try {
       isDue = this.isConfigured && (this.#options.runsHere?.() ?? true)
-      // Await even when there is no work, so that `start` assigns `#running` before this method clears it.
-      errors = await (isDue ? work(signal) : Promise.resolve([]))
+      round = isDue ? work(signal) : Promise.resolve([])
     } catch (error) {
-      errors = [taskErrorOf(error)]
+      round = Promise.reject(error)
     }
+    // Every path awaits, so that `start` assigns `#running` before this method clears it.
+    const errors = await round.catch(error => [taskErrorOf(error)])
     this.#running = undefined
     if (signal.aborted) return
     this.#logChanges(bounded(errors))
