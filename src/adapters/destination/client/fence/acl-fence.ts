@@ -256,9 +256,10 @@ export class AclFence {
       await this.#withheld.setSynced([...withheld, ...created.filter(grantsWriteToEveryone)], true)
       await this.#withheld.withhold(withheld)
       await this.#disown(created)
-      refused.push(...(await this.#acls.create(created)))
+      const notCreated = await this.#acls.create(created)
+      await this.#withheld.setSynced(notCreated.map(({ acl }) => acl).filter(grantsWriteToEveryone), false)
       await this.#provide(link.mirrors)
-      return refused
+      return [...refused, ...notCreated]
     })
   }
 

@@ -158,6 +158,22 @@ test("a grant for everyone that the link has forgotten is the operator's", async
   ok(bench.allows('anyone', 'WRITE', 'app.later'))
 })
 
+test("a grant for everyone that the cluster has refused is the operator's once the operator creates it", async t => {
+  const bench = await ClientBench.start(t)
+  const destination = await bench.open()
+  const grant = allow('*', 'app.', prefixed)
+  const { acls } = bench.node.controller
+  const refusing = t.mock.method(acls, 'createAcls', async () => [
+    { errorCode: 44, errorMessage: 'against the policy' },
+  ])
+  equal((await destination.createAcls([grant])).length, 1)
+  refusing.mock.restore()
+  await acls.createAcls([grant])
+  await destination.poll()
+  await createMirror(destination, 'app.new')
+  ok(bench.allows('anyone', 'WRITE', 'app.later'))
+})
+
 test('a withheld grant that the source drops is never created', async t => {
   const bench = await ClientBench.start(t)
   const destination = await bench.open()
