@@ -81,6 +81,8 @@ export class FakeSource implements SourceClusterFactory {
   failure: { readonly failure: SourceFailure; readonly message: string; readonly isDisconnect?: boolean } | undefined
   /** Set: questions fail with it, while fetches go on. */
   requestFailure: { readonly failure: SourceFailure; readonly message: string } | undefined
+  /** By topic: ListOffsets fails with it. */
+  readonly offsetFailures = new Map<string, SourceFailure>()
   /** Set: a broker that the source advertises cannot be reached. */
   unreachable: { readonly failure: SourceFailure; readonly message: string } | undefined
   /** Set: DescribeProducers fails with it for every partition. */
@@ -210,6 +212,8 @@ export class FakeSource implements SourceClusterFactory {
       listOffsets: async (topic, partitions, query) => {
         await this.silence
         this.#beforeRequest()
+        const failure = this.offsetFailures.get(topic)
+        if (failure) throw new SourceError(failure, `the offsets of ${topic} cannot be listed`)
         const response = new Map(partitions.map(partition => [partition, this.#offset(topic, partition, query)]))
         this.afterListOffsets()
         return response

@@ -236,6 +236,11 @@ function requireRead(view: SourceStatusView): void {
   if (isOutage(view) && view.contents === undefined) throw view.error
 }
 
+function readError(view: SourceStatusView): unknown {
+  if (view.kind === 'refused') return new SourceError('authorization', view.message)
+  return view.kind === 'failed' ? view.error : new Error('the remote status has not been read')
+}
+
 function topicConfigsRound(parts: EngineParts, link: TaskedLink): Round {
   const { logger } = parts
   const guarded = whileMirrored(parts, link)
@@ -282,8 +287,9 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
     // A new term can begin during the round. Without the peer's status, its copy of a revoked entry would look new.
     const sides = (): PrimarySides => {
-      requireRead(link.status.latest)
-      return link.sides()
+      const found = link.sides()
+      if (found.isPeerUnknown) throw readError(link.status.latest)
+      return found
     }
     const mayBeUnpublishedFence = unpublishedFences(parts, linkId, view)
     const of = {

@@ -7,6 +7,7 @@ import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
+import { statusTopicName } from '../remote/status/status-key.ts'
 import { Coordinatorship } from '../state/coordinatorship.ts'
 
 const GRANTS = [
@@ -424,4 +425,29 @@ test('a reverse right after a change of the link coordinator keeps no DENY that 
   t.mock.method(Coordinatorship.prototype, 'lateRequestsMs', () => Math.max(0, untilMs - pair.clock.monotonicMs()))
   await pair.act(pair.west, REVERSE)
   deepEqual(pair.has(deny), [false, false])
+})
+
+for (const failure of ['retriable', 'authorization', 'protocol'] as const)
+  test(`a primary that cannot read the standby's status does not copy a revoked grant back: ${failure}`, async t => {
+    const pair = await linked(t, { westHalf: { ...STANDBY_HALF, 'acl.sync.ms': '30000' } })
+    const { east, west } = pair
+    await pair.pass(30_000, 2000)
+    deepEqual(pair.has(GRANTS[0]), [true, true])
+    west.asSource.offsetFailures.set(statusTopicName, failure)
+    deleteAcls(east, GRANTS[0])
+    await east.start()
+    await pair.sync()
+    const task = east.engine.describeLink('twin').tasks.find(({ name }) => name === 'AclSync')
+    match(task?.errors[0]?.message ?? '', /__lockstep_status/)
+    west.asSource.offsetFailures.clear()
+    await pair.pass(100_000, 2000)
+    deepEqual(pair.has(GRANTS[0]), [false, false])
+  })
+
+test("a standby that may not read the primary's status can be promoted", async t => {
+  const pair = await linked(t)
+  pair.east.asSource.offsetFailures.set(statusTopicName, 'authorization')
+  await pair.sync()
+  await pair.act(pair.west, 'promote')
+  equal(pair.west.status('shop.a'), 'STOPPED')
 })

@@ -6,7 +6,6 @@ import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
-import { SourceError } from '../ports/index.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'
 
 type TopicTypes = readonly ('LOCAL_MIRROR' | 'REMOTE_MIRROR')[]
@@ -134,26 +133,19 @@ test('a group that both halves sync in both directions follows whoever consumes,
   await fixture.stop()
 })
 
-test("a group that the peer syncs back keeps its offsets while the peer's status is unknown", async () => {
-  const fixture = await mirrored(syncing(both), syncing(both))
-  const { east, west } = fixture
-  commit(east, 'billing', { offset: 3 })
-  await fixture.pass(periodMs)
-  const open = east.asSource.open.bind(east.asSource)
-  east.asSource.open = (...settings) => {
-    const cluster = open(...settings)
-    const listOffsets: typeof cluster.listOffsets = (topic, ...query) =>
-      topic === statusTopicName
-        ? Promise.reject(new SourceError('retriable', 'no leader'))
-        : cluster.listOffsets(topic, ...query)
-    return { ...cluster, listOffsets }
-  }
-  east.cluster.groups.delete('billing')
-  await west.start()
-  await fixture.pass(3 * periodMs)
-  equal(committed(west, 'billing'), 3)
-  await fixture.stop()
-})
+for (const failure of ['retriable', 'authorization'] as const)
+  test(`a group that the peer syncs back keeps its offsets while the peer's status is unknown: ${failure}`, async () => {
+    const fixture = await mirrored(syncing(both), syncing(both))
+    const { east, west } = fixture
+    commit(east, 'billing', { offset: 3 })
+    await fixture.pass(periodMs)
+    east.asSource.offsetFailures.set(statusTopicName, failure)
+    east.cluster.groups.delete('billing')
+    await west.start()
+    await fixture.pass(3 * periodMs)
+    equal(committed(west, 'billing'), 3)
+    await fixture.stop()
+  })
 
 test('what the other half may have written itself is listed, and left alone', async () => {
   const fixture = await mirrored(syncing(both), syncing(both))

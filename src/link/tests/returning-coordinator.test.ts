@@ -10,7 +10,7 @@ import { syncing } from '../fakes/groups-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { published } from '../fakes/published-status.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
-import { SourceError, type StateRecord } from '../ports/index.ts'
+import type { StateRecord } from '../ports/index.ts'
 import { clusterStatusRecord, mirrorStatusRecord } from '../remote/status/status-codec.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'
 
@@ -49,16 +49,6 @@ const alter = (nodes: TwoNodes, action: 'failover' | 'pause', topic = 'orders') 
 async function afterSourceStopped(t: TestContext) {
   const nodes = withSourceTopic('-1')
   const { source } = nodes
-  const status = { isDown: false }
-  const open = source.open.bind(source)
-  source.open = (...settings) => {
-    const cluster = open(...settings)
-    const listOffsets: typeof cluster.listOffsets = (topic, ...query) =>
-      status.isDown && topic === statusTopicName
-        ? Promise.reject(new SourceError('retriable', 'no leader'))
-        : cluster.listOffsets(topic, ...query)
-    return { ...cluster, listOffsets }
-  }
   const [log] = source.addTopic(statusTopicName, 1).partitions
   const publish = (record: StateRecord) =>
     log?.append(buildBatch({ baseOffset: log.batches.length, records: [{ offsetDelta: 0, timestamp: 1n, ...record }] }))
@@ -77,7 +67,7 @@ async function afterSourceStopped(t: TestContext) {
   setRetention(nodes, MONTH)
   await pass(nodes, 12)
   deepEqual([retentionOf(nodes), upstreamOf(nodes)], [MONTH, []])
-  return { nodes, status }
+  return nodes
 }
 
 const upstreamOf = (nodes: TwoNodes) =>
@@ -105,15 +95,15 @@ test('it does not restore the topic configs of its last term', async t => {
 })
 
 test("it does not sync configs from the source's status of its last term", async t => {
-  const { nodes, status } = await afterSourceStopped(t)
-  status.isDown = true
+  const nodes = await afterSourceStopped(t)
+  nodes.source.offsetFailures.set(statusTopicName, 'retriable')
   nodes.changeCoordinator()
   await pass(nodes, 6)
   equal(retentionOf(nodes), MONTH)
 })
 
 test('it does not publish the chain of its last term', async t => {
-  const { nodes } = await afterSourceStopped(t)
+  const nodes = await afterSourceStopped(t)
   nodes.source.failure = OUTAGE
   nodes.changeCoordinator()
   await pass(nodes, 25)

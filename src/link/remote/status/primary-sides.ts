@@ -39,7 +39,7 @@ interface Parts {
 export class PrimarySides {
   /** The other half of a bidirectional link. Undefined if there is none, or its status has not been read. */
   readonly peer: LinkStatus | undefined
-  /** True if the link is bidirectional, and no read of the remote status has succeeded. */
+  /** True if the link is bidirectional, and may not read the remote status or has never read it. */
   readonly isPeerUnknown: boolean
   /** The topics that the peer creates mirrors of. */
   readonly peerSelection: readonly NameFilter[]
@@ -54,7 +54,8 @@ export class PrimarySides {
     const found = link && contents && peerOf({ kind: 'read', contents }, link, parts.destination.clusterId)
     const peer = found?.kind === 'linked' ? found : undefined
     this.peer = peer?.link
-    this.isPeerUnknown = link?.mode === 'BIDIRECTIONAL' && view?.kind === 'failed' && !contents
+    this.isPeerUnknown =
+      link?.mode === 'BIDIRECTIONAL' && (view?.kind === 'failed' || view?.kind === 'refused') && !contents
     this.peerSelection = parsePublishedFilters(this.peer?.topicFilters, 'topicFilters') ?? []
     this.topics = linkedTopics(parts, parts.desired.mirrorsOf(linkId), peer?.contents.mirrorsOfLink(linkId) ?? [])
     this.#byName = new Map(this.topics.map(topic => [topic.name, topic]))
