@@ -1,3 +1,4 @@
+/** A periodic task outlives the faults of its rounds. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
