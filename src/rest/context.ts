@@ -107,9 +107,12 @@ export const isAllowed = (context: RestContext, request: FastifyRequest, needs: 
   context.access.firstDenied(clientOf(request), needs) === undefined
 
 /** Throws NOT_READY until the engine has replayed its state. */
-export function requireReady(context: RestContext): void {
-  if (context.engine.ready) return
-  throw restError('NOT_READY', { reasons: context.health.notReadyReasons().join('; ') || context.engine.whyNotReady })
+export function requireReady({ engine, health, credentials }: RestContext): void {
+  if (engine.ready) return
+  // Refused credentials can be behind any reason. The check makes them known to the client's next attempt.
+  void credentials?.check()
+  const reasons = [health.notReadyReasons().join('; ') || engine.whyNotReady, credentials?.error() ?? []]
+  throw restError('NOT_READY', { reasons: reasons.flat().join('; ') })
 }
 
 /** Admits a request that needs the link engine. Permissions are checked first, because NOT_READY names its reasons. */

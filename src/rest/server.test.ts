@@ -235,6 +235,20 @@ test('a node that is ready but does not coordinate the links says why', async ()
   )
 })
 
+test('a node that is not ready checks its credentials, and names their remedy', async () => {
+  const engine = new FakeEngine()
+  engine.ready = false
+  let error: string | undefined
+  const check = async () => {
+    await Promise.resolve()
+    error = "Renew the credentials in the node's files"
+  }
+  await using app = await withApp(engine, { credentials: { nodeId: 1, error: () => error, warning() {}, check } })
+  const message = async () => (await app.inject(`${BASE}/links`)).json().message
+  match(await message(), /the link state is being replayed$/)
+  match(await message(), /the link state is being replayed; Renew the credentials in the node's files$/)
+})
+
 test('the access port is asked before anything is done', async () => {
   const engine = new FakeEngine()
   engine.links = [fakeLink('west', ZERO_UUID)]

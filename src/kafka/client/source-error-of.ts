@@ -42,12 +42,6 @@ export function sourceErrorOf(error: unknown): SourceError {
   return new SourceError('protocol', messageOf(error), { cause: error })
 }
 
-export const refusesCredentials = (error: unknown): boolean => ['tls', 'login'].includes(sourceErrorOf(error).failure)
-
-/** Adds the remedy for a node whose own cluster refuses its credentials. */
-export const withRenewal = (cause: string): string =>
-  `${cause.replace(/\.$/, '')}. Renew the credentials in the node's files`
-
 /** Converts an error code of a response. `what` describes the request: `listing the offsets of topic orders`. */
 export function sourceErrorForCode(code: number, what: string): SourceError {
   const failure = failureByCode.get(code) ?? (errorOf(code)?.retriable ? 'retriable' : 'protocol')

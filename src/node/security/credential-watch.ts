@@ -10,7 +10,7 @@ import { withDeadline } from '../../core/async/time-limit.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Logger } from '../../core/logger.ts'
 import { readUserText } from '../../core/user-file.ts'
-import { refusesCredentials, withRenewal } from '../../kafka/client/source-error-of.ts'
+import { sourceErrorOf } from '../../kafka/client/source-error-of.ts'
 import { isCertificate, pemBlocks } from '../../kafka/network/tls/pem.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { sampledMetrics } from '../sampled-metrics.ts'
@@ -112,8 +112,8 @@ export class CredentialWatch {
       const refusal = await withDeadline(this.#options.clock, CONNECT_MS, async () => (await connect()).close()).then(
         () => undefined,
         error =>
-          refusesCredentials(error)
-            ? `a new connection to ${server} fails: ${messageOf(error)}`
+          isRefusal(error)
+            ? `a new connection to ${server} fails: ${messageOf(error).replace(/\.$/, '')}`
             : this.#refusals.get(server),
       )
       return refusal === undefined ? [] : [[server, refusal] as const]
@@ -124,9 +124,11 @@ export class CredentialWatch {
     const [refusal] = this.#refusals.values()
     const cause = use === undefined ? refusal : `the node's certificate or trust store for ${use} has expired`
     const ofReload = credentials.reloadError === undefined ? '' : '. Its log shows why it could not reload them'
-    credentials.error = cause && withRenewal(cause) + ofReload
+    credentials.error = cause && `${cause}. Renew the credentials in the node's files${ofReload}`
   }
 }
+
+const isRefusal = (error: unknown): boolean => ['tls', 'login'].includes(sourceErrorOf(error).failure)
 
 const withoutSpace = (pem: string): string => pem.replace(/\s/g, '')
 

@@ -3,7 +3,6 @@ import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/stri
 import { type TestContext, test } from 'node:test'
 import type { AclAction, Authorizer } from '../../../../broker/metadata/authorizer.ts'
 import { type Uuid, uuidFromBytes } from '../../../../core/uuid.ts'
-import { ConnectionError } from '../../../../kafka/network/connection-error.ts'
 import { ProduceApi } from '../../../../kafka/protocol/messages/00-produce.ts'
 import { FetchApi } from '../../../../kafka/protocol/messages/01-fetch.ts'
 import { HeartbeatApi } from '../../../../kafka/protocol/messages/12-heartbeat.ts'
@@ -157,18 +156,6 @@ test('a lease counts from the sending of a heartbeat, not from its response', as
   await bench.until(() => !node.membership.hasLease())
   equal(Math.round((bench.clock.monotonicMs() - (sentMs ?? 0)) / 500) * 500, node.membership.leaseMs)
   match(node.membership.leaseFault() ?? '', /heartbeats of this node .* are late/)
-})
-
-test('a node that has lost its session to a changed password names the remedy', async t => {
-  const bench = await MembersBench.start(t)
-  const node = await bench.join(1)
-  const refuse = (): Promise<never> => {
-    node.process.intercept(HeartbeatApi, refuse)
-    return Promise.reject(new ConnectionError('login', 'invalid credentials'))
-  }
-  node.process.intercept(HeartbeatApi, refuse)
-  await bench.until(() => !node.membership.hasLease())
-  match(node.membership.leaseFault() ?? '', /invalid credentials\. Renew the credentials in the node's files$/)
 })
 
 test('a removed node does not trust the heartbeat response of a group coordinator that is still loading', async t => {

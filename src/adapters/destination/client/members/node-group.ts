@@ -11,7 +11,6 @@ import { within } from '../../../../core/async/time-limit.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import { randomUuid } from '../../../../core/uuid.ts'
 import { BrokerError, hasErrorCode } from '../../../../kafka/client/broker-error.ts'
-import { refusesCredentials, withRenewal } from '../../../../kafka/client/source-error-of.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { JoinGroupApi, type JoinGroupResponse } from '../../../../kafka/protocol/messages/11-join-group.ts'
 import { HeartbeatApi } from '../../../../kafka/protocol/messages/12-heartbeat.ts'
@@ -111,10 +110,7 @@ export class NodeGroup {
 
   /** Why `isCurrent` is false. */
   get fault(): string {
-    if (this.#error) {
-      const cause = `this node has no session in group ${this.#groupId}: ${this.#error.message}`
-      return refusesCredentials(this.#error) ? withRenewal(cause) : cause
-    }
+    if (this.#error) return `this node has no session in group ${this.#groupId}: ${this.#error.message}`
     if (this.#isStable) return `the heartbeats of this node in group ${this.#groupId} are late`
     return this.#assignment
       ? `group ${this.#groupId} is rebalancing`
