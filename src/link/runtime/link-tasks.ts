@@ -285,8 +285,10 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const view = await link.status.recent()
     requireRead(view)
     const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
-    // A new term can begin during the round. Without the peer's status, its copy of a revoked entry would look new.
+    const lastRound = link.lastAclRound()
+    // A revoked entry would look new in a response from an earlier term, and so would an unknown peer's copy of it.
     const sides = (): PrimarySides => {
+      if (link.lastAclRound() !== lastRound) throw new Error('the link coordinator has changed during the sync')
       const found = link.sides()
       if (found.isPeerUnknown) throw readError(link.status.latest)
       return found
@@ -299,7 +301,7 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
       sides,
       filters,
       refusals,
-      lastRound: link.lastAclRound(),
+      lastRound,
       withheldChanges,
       mayBeUnpublishedFence,
       signal,

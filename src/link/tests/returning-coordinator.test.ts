@@ -7,7 +7,7 @@ import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { syncing } from '../fakes/groups-fixture.ts'
-import { PeerFixture } from '../fakes/peer-clusters.ts'
+import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { published } from '../fakes/published-status.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import type { StateRecord } from '../ports/index.ts'
@@ -162,10 +162,8 @@ test('it does not report the stranded records of its last term', async t => {
   equal(stranded(), null)
 })
 
-test("an ACL round that outlasts a term does not restore a revoked grant from the standby's copy", async t => {
-  const pair = new PeerFixture()
-  t.after(() => pair.stop())
-  const { east, west } = pair
+/** Returns the function that begins a new term, in which the cluster's only node stays the link coordinator. */
+function withTerms({ cluster }: PeerCluster): () => void {
   const listeners = new Set<() => void>()
   const leadership = {
     ...{ term: 1, lateRequestsMs: 0, position: 0, onProposal() {}, async reached() {}, async caughtUp() {} },
@@ -174,8 +172,21 @@ test("an ACL round that outlasts a term does not restore a revoked grant from th
       return () => listeners.delete(listener)
     },
   }
-  const stateLog = east.cluster.stateLog.bind(east.cluster)
-  east.cluster.stateLog = process => ({ ...stateLog(process), leadership }) as never
+  const stateLog = cluster.stateLog.bind(cluster)
+  cluster.stateLog = process => ({ ...stateLog(process), leadership }) as never
+  return () => {
+    leadership.term++
+    for (const listener of listeners) listener()
+  }
+}
+
+const aclSync = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
+
+test("an ACL round that outlasts a term does not restore a revoked grant from the standby's copy", async t => {
+  const pair = new PeerFixture()
+  t.after(() => pair.stop())
+  const { east, west } = pair
+  const beginTerm = withTerms(east)
   const gates: Partial<Record<'acls' | 'status', PromiseWithResolvers<void>>> = {}
   const open = west.asSource.open.bind(west.asSource)
   west.asSource.open = (...settings) => {
@@ -187,7 +198,6 @@ test("an ACL round that outlasts a term does not restore a revoked grant from th
         cluster.listOffsets(topic, ...query).finally(() => topic === statusTopicName && gates.status?.promise),
     }
   }
-  const aclSync = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
   for (const side of [east, west]) {
     side.showsAcls = true
     await side.start()
@@ -204,12 +214,48 @@ test("an ACL round that outlasts a term does not restore a revoked grant from th
   gates.acls = Promise.withResolvers()
   await pair.pass(1200)
   gates.status = Promise.withResolvers()
-  leadership.term++
-  for (const listener of listeners) listener()
+  beginTerm()
   for (const gate of [gates.acls, gates.status]) {
     await pair.pass(100, 100)
     gate.resolve()
   }
   await pair.pass(70_000)
   deepEqual([hasAcl(east, grant), hasAcl(west, grant)], [false, false])
+})
+
+test("an ACL round that outlasts a term does not restore a revoked grant from the source's earlier response", async t => {
+  const pair = new PeerFixture()
+  t.after(() => pair.stop())
+  const { east, west } = pair
+  const beginTerm = withTerms(west)
+  let responded: Promise<void> | undefined
+  const open = east.asSource.open.bind(east.asSource)
+  east.asSource.open = (...settings) => {
+    const cluster = open(...settings)
+    return { ...cluster, describeAcls: signal => cluster.describeAcls(signal).finally(() => responded) }
+  }
+  for (const side of [east, west]) {
+    side.showsAcls = true
+    await side.start()
+  }
+  const request = linkRequest('twin', { ...aclSync, 'acl.sync.ms': '1000' })
+  await west.engine.createLink(request, { validateOnly: false, validateLink: true })
+  const grant = 'ALLOW app WRITE TOPIC orders'
+  createAcls(east, grant)
+  await pair.pass(3000)
+  ok(hasAcl(west, grant))
+  const late = Promise.withResolvers<void>()
+  responded = late.promise
+  await pair.pass(1200)
+  for (const side of [east, west]) deleteAcls(side, grant)
+  beginTerm()
+  await pair.pass(100, 100)
+  // The next round must not get the chance to delete the grant again.
+  const next = Promise.withResolvers<void>()
+  responded = next.promise
+  late.resolve()
+  await pair.pass(100, 100)
+  const isRestored = hasAcl(west, grant)
+  next.resolve()
+  equal(isRestored, false)
 })
