@@ -232,18 +232,27 @@ class Run {
     await this.checkSurvivors(flushed)
   }
 
-  async adoptFailed(): Promise<void> {
-    const tail = await readFrom(this.log, this.model.logEndOffset)
-    ok(
-      this.failed.some(bytes => bytes.includes(tail)),
-      'the log has batches that were never appended',
-    )
-    this.model.append(tail)
+  /** If the removal of a failed append was not durable, that append can also return in place of unflushed ones. */
+  async adoptFailed(flushedOffset: number): Promise<void> {
+    let end = Math.max(flushedOffset, this.log.logStartOffset)
+    const tail = await readFrom(this.log, end)
+    for (const { position, sizeBytes, lastOffset } of batchesIn(tail)) {
+      const rest = tail.subarray(position)
+      if (!this.model.batches.some(({ bytes }) => bytes.equals(rest.subarray(0, sizeBytes)))) {
+        ok(
+          this.failed.some(bytes => bytes.includes(rest)),
+          'the log has batches that were never appended',
+        )
+        this.model.truncateToSurvivors(end)
+        return this.model.append(rest)
+      }
+      end = lastOffset + 1
+    }
   }
 
   async checkSurvivors(flushedOffset: number): Promise<void> {
     const { logEndOffset, logStartOffset } = this.log
-    if (logEndOffset > this.model.logEndOffset) await this.adoptFailed()
+    await this.adoptFailed(flushedOffset)
     ok(logEndOffset >= flushedOffset, `flushed to ${flushedOffset}, recovered to ${logEndOffset}`)
     ok(logEndOffset <= this.model.logEndOffset, 'nothing new')
     ok(logStartOffset <= this.model.logStartOffset)
@@ -303,7 +312,8 @@ async function readFrom(log: PartitionLog, from: number): Promise<Buffer> {
 
 test('random operations, crashes and disk failures leave a log that equals the model', async () => {
   // The first kept seed ends a log in a gap while a rolled segment is not flushed. The second kills it before a flush.
-  for (const seed of [...chosenSeeds(20), 78_871_284, 117_199_918]) {
+  // In the third, a failed append returns in place of a later one.
+  for (const seed of [...chosenSeeds(20), 78_871_284, 117_199_918, 713_007_749]) {
     const run = new Run(seed)
     try {
       await run.open()
