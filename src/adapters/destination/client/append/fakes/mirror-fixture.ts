@@ -276,7 +276,7 @@ export class MirrorFixture {
     let suspended: string | undefined
     return {
       routeOf: (_, partition) => (this.clock.monotonicMs() < this.describedAtMs ? undefined : routes[partition]),
-      isDeleted: topicId => topicId !== this.topicId,
+      isDeleted: () => false,
       refresh: async () => {
         await sleep(this.clock, Math.max(5, this.describedAtMs - this.clock.monotonicMs()))
         routes = current()
