@@ -211,16 +211,20 @@ function* foreignRecords(
     yield { kind: 'foreign', text: `${holder} has ${JSON.stringify(foreign)}, which the source did not commit` }
 }
 
+const hasShortSegments = ({ history }: Evidence): boolean =>
+  Number(history.mirrorConfigs['segment.ms'] ?? history.configs['segment.ms']) < 3_600_000
+
 /**
  * A source's marker has the broker's time, which is later than that of an aged record. It shows as an offset without a
  * record behind a transactional one. Client mode copies no markers, and must keep its own from ending a search.
+ * It cannot when it skips deleted records, if a short `segment.ms` leaves the earlier markers in segments of their own.
  */
 function storesDeletedMarker(seen: Evidence): boolean {
   const { mode, ledger, mirror, past } = seen
   const base = Math.min(past.base ?? 0, lowestBase(seen))
   const firstTransactional = ledger.entries().find(([, { producer }]) => producer !== undefined)?.[0] ?? Infinity
   for (let offset = Math.max(base, firstTransactional); offset < mirror.start; offset++)
-    if (!ledger.has(offset)) return mode !== 'client'
+    if (!ledger.has(offset)) return mode !== 'client' || (hasShortSegments(seen) && hasIncident(seen, 'out_of_range'))
   return false
 }
 
@@ -229,15 +233,14 @@ function storesDeletedMarker(seen: Evidence): boolean {
  * own. That ends the searches for a time before the first record, until the broker removes it.
  */
 function storesFillerSegment(seen: Evidence, time: number): boolean {
-  const { mode, history, ledger, mirror, past } = seen
-  const segmentMs = history.mirrorConfigs['segment.ms'] ?? history.configs['segment.ms']
+  const { mode, ledger, mirror, past } = seen
   const [offset, first] = ledger.entries().find(([at]) => at >= mirror.start) ?? []
   const beginsWithMarker =
     first !== undefined &&
     (offset !== mirror.start || first.transaction.outcome === 'aborted') &&
     time < first.timestamp
   const isStored = Math.min(past.base ?? 0, lowestBase(seen)) < mirror.start
-  return mode === 'client' && Number(segmentMs) < 3_600_000 && beginsWithMarker && isStored
+  return mode === 'client' && hasShortSegments(seen) && beginsWithMarker && isStored
 }
 
 /** A node drops what the brokers have lost, and fetches it again. A search can fall between those two steps. */
