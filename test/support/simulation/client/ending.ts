@@ -82,6 +82,7 @@ async function unsettledMirror(
 
 /** For a mirror that has stopped, when no request is in flight any more. */
 export async function checkStopped(site: Site, mirror: Mirror, engine: Engine): Promise<void> {
+  mirror.noteLateFillers()
   const { name, partitions, keptConfigs, requestedMs, damage } = mirror
   assert(mirror.isReleased && !mirror.hasFenceAcls, `${name} keeps its fence`)
   assert.deepEqual(

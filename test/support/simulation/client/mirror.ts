@@ -189,6 +189,16 @@ export class Mirror {
     if (this.keptConfigs.length > 0) site.count('stops with refused configs')
   }
 
+  /** A late batch can repeat deleted fillers, which look correct if the source has deleted those offsets since. */
+  noteLateFillers(): void {
+    if (!this.disturbances.has('late writes')) return
+    for (const partition of this.partitions) {
+      const { source, lastFiller } = partition
+      const { logStartOffset } = this.log(partition)
+      if (lastFiller >= logStartOffset) this.#misplaced(partition, logStartOffset, `${source} starts with late fillers`)
+    }
+  }
+
   /** The keys whose value the source has not had since that time. */
   differingConfigs(sinceMs = 0): string[] {
     const overrides = this.#site.destination.overrides(this.name)
