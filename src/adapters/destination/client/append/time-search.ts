@@ -22,12 +22,20 @@ const headersAt = async (log: Log, offset: number, maxBytes: number): Promise<Ba
 const newestOf = (headers: readonly BatchHeader[]): number =>
   headers.reduce((newest, { maxTimestamp }) => Math.max(newest, Number(maxTimestamp)), -1)
 
+/** Until the broker removes a deleted segment with markers, that segment ends the leader's search. */
+async function searchHead(log: Log, time: number): Promise<number | undefined> {
+  const { logStartOffset } = await log.refresh()
+  const headers = await headersAt(log, logStartOffset, WINDOW_BYTES)
+  return headers.find(({ maxTimestamp }) => maxTimestamp >= time)?.baseOffset
+}
+
 /**
  * The log start offset that is safe in place of `offset`, which is below the log end. A marker has the time of the
  * copy, so it may be deleted only if a batch that is as new stays in the segment. A fetch reads from one segment.
  */
 export async function searchableStart(log: Log, offset: number): Promise<number> {
-  const newer = await log.search(newestOf(await headersAt(log, offset, WINDOW_BYTES)) + 1)
+  const time = newestOf(await headersAt(log, offset, WINDOW_BYTES)) + 1
+  const newer = (await log.search(time)) ?? (await searchHead(log, time))
   if (newer === undefined || newer >= offset) return offset
   const [batch] = await headersAt(log, newer, 1)
   // A record with a timestamp in the future must not keep the mirror from following its source.
