@@ -196,6 +196,37 @@ test('a raised log start and the high watermark survive a crash once checkpointe
   strictEqual(text, '0\n1\norders 0 7\n')
 })
 
+for (const [name, shorten] of Object.entries<(first: LogStore, fs: MemoryFileSystem) => Promise<LogStore>>({
+  'a truncation': async first => {
+    await (await open(first)).truncateTo(4)
+    return first
+  },
+  'a truncation that the periodic checkpoint overlaps': async first => {
+    const log = await open(first)
+    await log.truncateTo(4)
+    first.noteHighWatermark(log, 9)
+    return first
+  },
+  'a recovery': async (_, fs) => {
+    const path = '/data/orders-0/00000000000000000000.log'
+    await fs.file(path).truncate((((await fs.sizeOf(path)) ?? 0) / 10) * 4)
+    return await store(fs)
+  },
+}))
+  test(`the saved high watermark does not cover the records that replace those lost in ${name}`, async () => {
+    const fs = new MemoryFileSystem()
+    const first = await store(fs)
+    for (let i = 0; i < 10; i++) await append(await open(first))
+    first.noteHighWatermark(await open(first), 9)
+    await first.saveCheckpoints()
+    const second = await shorten(first, fs)
+    const log = await open(second)
+    for (let i = 0; i < 10; i++) await append(log)
+    strictEqual((await store(fs)).savedHighWatermark('orders', 0), 4)
+    await second.saveCheckpoints()
+    strictEqual((await store(fs)).savedHighWatermark('orders', 0), 4)
+  })
+
 test('a failed log comes back by reopening it', async () => {
   const fs = new MemoryFileSystem()
   const first = await store(fs)

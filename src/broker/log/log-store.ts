@@ -257,7 +257,9 @@ export class LogStore {
 
   /** To be saved with the next checkpoint. */
   noteHighWatermark(log: PartitionLog, highWatermark: number): void {
-    this.#checkpoints.noteHighWatermark(partitionDirectoryName(log.topic, log.partition), highWatermark)
+    // A replica lowers its high watermark only when a truncation has ended.
+    const offset = Math.min(highWatermark, log.checkpointState.logEndOffset)
+    this.#checkpoints.noteHighWatermark(partitionDirectoryName(log.topic, log.partition), offset)
     this.#planSave()
   }
 

@@ -50,19 +50,21 @@ export class StoreCheckpoints {
   }
 
   /**
-   * What a log is now, or will be after the cut that it is about to make. True if less of it counts as cleaned than
-   * before: that must be durable before the next append.
+   * What a log is now, or will be after the cut that it is about to make. True if less of it counts as cleaned or
+   * committed than before: that must be durable before the next append.
    */
   note(name: string, { logStartOffset, logEndOffset, recoveryPoint }: LogState): boolean {
     if (recoveryPoint === NOTHING_DURABLE) this.#recoveryPoints.delete(name)
     else this.#recoveryPoints.set(name, recoveryPoint)
     this.#logStarts.set(name, logStartOffset)
+    const hasLostCommitted = logEndOffset < (this.#highWatermarks.offset(name) ?? 0)
+    if (hasLostCommitted) this.#highWatermarks.set(name, logEndOffset)
     const cleaned = this.#cleaned.offset(name)
-    if (cleaned === undefined) return false
+    if (cleaned === undefined) return hasLostCommitted
     // An empty log can go on anywhere: nothing in it is clean.
     if (logEndOffset <= logStartOffset) this.#cleaned.delete(name)
     else this.#cleaned.set(name, Math.min(cleaned, logEndOffset))
-    return this.#cleaned.offset(name) !== cleaned
+    return hasLostCommitted || this.#cleaned.offset(name) !== cleaned
   }
 
   cleanedOffset(name: string): number | undefined {

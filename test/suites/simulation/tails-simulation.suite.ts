@@ -7,7 +7,8 @@ import { simulateTails } from '../../support/simulation/tails/simulate-tails.ts'
 testHistories('a node drops only what the brokers have, and every replica reads like the source', 'tails', {
   kept: [
     1, 2, 21, 2041, 3132, 41_000_552, 41_001_866, 41_001_941, 43_000_606, 43_001_801, 43_002_132, 44_002_631,
-    274_407_451, 376_308_444, 376_308_779, 378_323_480, 623_771_653, 663_020_515, 727_598_236, 820_001_054, 990_706_746,
+    274_407_451, 376_308_444, 376_308_779, 378_323_480, 536_862_379, 623_771_653, 663_020_515, 727_598_236, 820_001_054,
+    990_706_746,
   ],
   exercises: [
     'drops',
