@@ -8,8 +8,9 @@ import { searchableStart } from './time-search.ts'
 
 const START = 10
 
-const record = (timestamp: number) => (baseOffset: number) =>
-  buildBatch({ baseOffset, records: [{ timestamp: BigInt(timestamp), key: null, value: null }] })
+const fields = (timestamp: number) => ({ timestamp: BigInt(timestamp), key: null, value: null })
+
+const record = (timestamp: number) => (baseOffset: number) => buildBatch({ baseOffset, records: [fields(timestamp)] })
 
 const marker = (timestamp: number) => (offset: number) =>
   buildEndMarker({
@@ -27,7 +28,10 @@ function blindLog(...builders: ((offset: number) => Buffer)[]): Parameters<typeo
   const batches = builders.map((build, index) => build(START + index))
   return {
     atLeader: call => call(undefined as never),
-    read: async (_, { offset, maxBytes }) => Buffer.concat(batches.slice(offset - START).slice(0, maxBytes)),
+    read: async (_, { offset, maxBytes }) => {
+      assert(offset >= START, `offset ${offset} is out of range`)
+      return Buffer.concat(batches.slice(offset - START).slice(0, maxBytes))
+    },
     search: async () => undefined,
     refresh: async () => ({ logStartOffset: START }) as MirrorLogState,
   }
@@ -43,4 +47,9 @@ test('a marker is deleted if a record that is as new stays', async () => {
 
 test('a record with a timestamp in the future is deleted', async () => {
   assert.equal(await searchableStart(blindLog(record(9), record(2)), START + 1), START + 1)
+})
+
+test('a batch that begins below the log start offset is read from that offset', async () => {
+  const log = blindLog(offset => buildBatch({ baseOffset: offset - 1, records: [fields(9), fields(1)] }), record(2))
+  assert.equal(await searchableStart(log, START + 1), START + 1)
 })

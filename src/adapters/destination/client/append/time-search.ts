@@ -26,7 +26,7 @@ const newestOf = (headers: readonly BatchHeader[]): number =>
 async function searchHead(log: Log, time: number): Promise<number | undefined> {
   const { logStartOffset } = await log.refresh()
   const headers = await headersAt(log, logStartOffset, WINDOW_BYTES)
-  return headers.find(({ maxTimestamp }) => maxTimestamp >= time)?.baseOffset
+  return headers.find(({ maxTimestamp }) => maxTimestamp >= time)?.lastOffset
 }
 
 /**
