@@ -212,6 +212,16 @@ for (const [name, shorten] of Object.entries<(first: LogStore, fs: MemoryFileSys
     await fs.file(path).truncate((((await fs.sizeOf(path)) ?? 0) / 10) * 4)
     return await store(fs)
   },
+  'a recovery whose first checkpoint fails': async (_, fs) => {
+    const path = '/data/orders-0/00000000000000000000.log'
+    await fs.file(path).truncate((((await fs.sizeOf(path)) ?? 0) / 10) * 4)
+    const second = await store(fs)
+    fs.failWhen = ({ path }) => (path.includes('replication-offset') ? new Error('ENOSPC') : undefined)
+    await rejects(open(second), /ENOSPC/)
+    fs.failWhen = () => undefined
+    await second.reopenLog({ topic: 'orders', partition: 0, config })
+    return second
+  },
 }))
   test(`the saved high watermark does not cover the records that replace those lost in ${name}`, async () => {
     const fs = new MemoryFileSystem()

@@ -78,6 +78,8 @@ export class LogStore {
   readonly #logs = new Map<string, PartitionLog>()
   /** Partitions that need recovery when they are opened. */
   readonly #unverified: Set<string>
+  /** Partitions that recovery has shortened. They must not open until a checkpoint says so. */
+  readonly #shrunk = new Set<string>()
   readonly #checkpoints: StoreCheckpoints
   /** As found on disk, for the opening that follows: to read ten thousand small files twice takes its time. */
   readonly #topicIds = new Map<string, Uuid>()
@@ -207,7 +209,9 @@ export class LogStore {
       // What was found is durable now, which a next recovery should know.
       if (recover) this.#planSave()
       const hasShrunk = log.logEndOffset < this.#checkpoints.state(name).recoveryPoint
-      if (this.#checkpoints.note(name, log.checkpointState) || hasShrunk) await this.saveCheckpoints()
+      if (this.#checkpoints.note(name, log.checkpointState) || hasShrunk) this.#shrunk.add(name)
+      if (this.#shrunk.has(name)) await this.saveCheckpoints()
+      this.#shrunk.delete(name)
       return log
     })
   }

@@ -36,7 +36,6 @@ export class PeerReplication {
   readonly tails: LogTails | undefined
   readonly #options: PeerReplicationOptions
   readonly #fetchers: ReplicaFetchers
-  readonly #noted = new WeakMap<Replica, number>()
   readonly #timer: Timer
 
   constructor(options: PeerReplicationOptions) {
@@ -84,11 +83,8 @@ export class PeerReplication {
   }
 
   #checkpoint(): void {
-    for (const replica of this.#options.hosted) {
-      const { log, highWatermark } = replica
-      if (this.#noted.get(replica) === highWatermark) continue
-      this.#noted.set(replica, highWatermark)
-      this.#options.logs.noteHighWatermark(log, highWatermark)
-    }
+    const { hosted, logs } = this.#options
+    for (const { topic, index, log, highWatermark } of hosted)
+      if (logs.savedHighWatermark(topic, index) !== highWatermark) logs.noteHighWatermark(log, highWatermark)
   }
 }
