@@ -287,8 +287,15 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
     const { linkId, source, configs, withheldAclChanges: withheldChanges } = link
     const lastRound = link.lastAclRound()
     // A revoked entry would look new in a response from an earlier term, and so would an unknown peer's copy of it.
-    const sides = (): PrimarySides => {
+    const requireSameTerm = (): void => {
       if (link.lastAclRound() !== lastRound) throw new Error('the link coordinator has changed during the sync')
+    }
+    const admin: EngineParts['admin'] = () => {
+      requireSameTerm()
+      return parts.admin()
+    }
+    const sides = (): PrimarySides => {
+      requireSameTerm()
       const found = link.sides()
       if (found.isPeerUnknown) throw readError(link.status.latest)
       return found
@@ -298,6 +305,7 @@ function aclRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work']
       linkId,
       source,
       configs,
+      admin,
       sides,
       filters,
       refusals,

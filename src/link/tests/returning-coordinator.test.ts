@@ -259,3 +259,37 @@ test("an ACL round that outlasts a term does not restore a revoked grant from th
   next.resolve()
   equal(isRestored, false)
 })
+
+test('an ACL round creates nothing after a creation that has outlasted its term', async t => {
+  const pair = new PeerFixture()
+  t.after(() => pair.stop())
+  const { east, west } = pair
+  const beginTerm = withTerms(west)
+  const late = Promise.withResolvers<void>()
+  const created: unknown[] = []
+  const destination = west.cluster.destination.bind(west.cluster)
+  west.cluster.destination = (...settings) => {
+    const found = destination(...settings)
+    const { createAcls: create } = found
+    const delayed: typeof create = acls => {
+      created.push(...acls.map(({ principal }) => principal))
+      return create(acls).finally(() => late.promise)
+    }
+    return Object.assign(found, { createAcls: delayed })
+  }
+  for (const side of [east, west]) {
+    side.showsAcls = true
+    await side.start()
+  }
+  const grant = 'ALLOW app WRITE TOPIC orders'
+  createAcls(east, 'DENY guest WRITE TOPIC orders', grant)
+  const request = linkRequest('twin', { ...aclSync, 'acl.sync.ms': '1000' })
+  await west.engine.createLink(request, { validateOnly: false, validateLink: true })
+  await pair.pass(3000)
+  deleteAcls(east, grant)
+  beginTerm()
+  await pair.pass(100, 100)
+  late.resolve()
+  await pair.pass(3000)
+  deepEqual(created, ['User:guest'])
+})
