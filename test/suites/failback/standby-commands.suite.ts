@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test'
 import { fakeTerminal } from '../../../src/cli/fakes/fake-terminal.ts'
 import { Program } from '../../../src/cli/program.ts'
 import { eventually } from '../../support/eventually.ts'
+import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import {
   administer,
   createTopic,
@@ -88,6 +89,19 @@ before(async () => {
 after(async () => {
   await fixture?.close()
   await rm(home, { recursive: true })
+})
+
+test('the status of a new link does not call its second half missing', async () => {
+  const { east, west } = fixture
+  const halfAt = ({ node }: Peer, { node: { bootstrap, clusterId } }: Peer) =>
+    MirrorLink.createSide(node, 'new', { bootstrap, clusterId, configs: {} })
+  await halfAt(west, east)
+  await eventually(async () =>
+    match(JSON.stringify(await west.node.rest.call('GET', '/links/new?include_tasks=true')), /has no link named/),
+  )
+  await halfAt(east, west)
+  doesNotMatch((await lockstep('status --link new')).all, /has no link named/)
+  for (const side of ['east', 'west']) equal((await lockstep(`link delete new --force --context ${side}`)).code, 0)
 })
 
 test('a link without mirrors protects nothing, and a standby does, through either context', async () => {

@@ -89,7 +89,8 @@ export async function readClusters(
     const own = withEndpoint(context, endpoint.flags)
     try {
       const clusterId = await own.rest.clusterId(undefined, CONTACT_MS)
-      const { data: links } = await own.rest.get<{ data: LinkData[] }>('/links', { timeoutMs: READ_MS })
+      const request = { query: { include_tasks: true }, timeoutMs: READ_MS }
+      const { data: links } = await own.rest.get<{ data: LinkData[] }>('/links', request)
       read.push({ endpoint, context: own, clusterId, links })
     } catch (error) {
       silent.push({ endpoint, error })

@@ -19,6 +19,7 @@ import {
   isStandby,
   mirrorsOf,
   msSinceSwitch,
+  type Pair,
   type PairOptions,
   pairsOf,
   readClusters,
@@ -71,6 +72,7 @@ async function readSettled(
   for (; ; await pause(POLL_MS, undefined)) {
     const clusters = await readClusters(context, options)
     const pairs = pairsOf(clusters, options.link)
+    if (pairs.some(awaitsPeerCheck) && performance.now() < deadlineMs) continue
     const links = await Promise.all(pairs.map(readStatus))
     const codes = links.flatMap(({ causes }) => causes.map(({ code }) => code))
     const maySettle = codes.length > 0 && codes.every(code => UNMEASURED.includes(code))
@@ -80,6 +82,11 @@ async function readSettled(
     if (msSinceSwitch(mirrors.flat()) >= SETTLING_MS) return { clusters, links }
   }
 }
+
+/** The half that was created first reports the other as missing until its next check. */
+const awaitsPeerCheck = ({ sides }: Pair): boolean =>
+  sides.length > 1 &&
+  sides.some(({ link }) => link.tasks?.some(({ errors }) => errors[0]?.error_code === 'REMOTE_LINK_NOT_FOUND_ERROR'))
 
 function withoutLink({ silent }: Clusters, name: string | undefined): StatusCause[] {
   if (silent.length > 0)
