@@ -2,7 +2,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
-import { previewOf, returnedOf } from './failback.ts'
+import { isComplete, previewOf, returnedOf } from './failback.ts'
 
 /** By topic: the status, or the time of a stop. A negative time stands for a topic that was deleted since. */
 function halfOf(name: string, topics: Record<string, string | number>) {
@@ -67,4 +67,13 @@ test('any other refusal is final', async () => {
   deepEqual(await previewed({ a: 'ACTIVE' }, stillMirrored), [stillMirrored])
   const other = { ...stillMirrored, error_message: 'it does not exist on this cluster' }
   deepEqual(await previewed({ a: 5 }, other), [other])
+})
+
+test('a failback is incomplete while the new standby is denied its group offsets', () => {
+  const completeWith = (code: string) => {
+    const { side } = halfOf('east', { a: 'ACTIVE' })
+    const link = { ...side.link, tasks: [{ task_name: 'ConsumerOffsetSync', errors: [{ error_code: code }] }] }
+    return isComplete({ causes: [{ code: 'TASK_FAILING', protection: 'AT_RISK' }] } as never, [{ link }] as never)
+  }
+  deepEqual([completeWith('AUTHORIZATION_ERROR'), completeWith('INTERNAL_ERROR')], [false, true])
 })

@@ -32,6 +32,7 @@ import {
   wordOf,
 } from './pair.ts'
 import { type LinkStatus, readStatus } from './read-status.ts'
+import { isDenied } from './remedies.ts'
 import { printStatus } from './status.ts'
 
 interface Options extends ChangeOptions {
@@ -43,6 +44,11 @@ interface Options extends ChangeOptions {
 interface Half {
   readonly side: Side
   readonly mirrors: ReadonlyMap<string, MirrorData>
+}
+
+interface Outcome {
+  readonly status: LinkStatus
+  readonly isDone: boolean
 }
 
 const RESTORE = 'truncate-and-restore'
@@ -128,8 +134,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
       print('INCOMPLETE', { exported_files: files })
       throw error
     })
-  const status = await awaitProtection(context, side, { ...options, link: pair.name }, timeoutMs)
-  const isDone = awaitedOf(status.causes) === undefined
+  const { status, isDone } = await awaitProtection(context, side, { ...options, link: pair.name }, timeoutMs)
   print(isDone ? 'COMPLETED' : 'INCOMPLETE', { exported_files: files, status })
   if (context.format === 'human') {
     context.terminal.out('\n')
@@ -243,13 +248,17 @@ const isTakenOver = (mirror: MirrorData): boolean => mirror.mirror_status === 'S
 const awaitedOf = (causes: readonly Cause[]): Cause | undefined =>
   causes.find(({ protection, code }) => protection !== 'AT_RISK' || SETTLING.includes(code))
 
+/** A denied task does not recover by itself, so the command does not wait for it. */
+export const isComplete = ({ causes }: LinkStatus, sides: readonly Side[]): boolean =>
+  awaitedOf(causes) === undefined && !sides.some(side => isStandby(side) && isDenied(side.link))
+
 /** A copy takes any length of time, so `timeoutMs` limits only the time in which the lag does not shrink. */
 function awaitProtection(
   context: CommandContext,
   standby: Side,
   options: Options,
   timeoutMs: number,
-): Promise<LinkStatus> {
+): Promise<Outcome> {
   const lines = new ProgressLines(context.terminal)
   let [leastLag, deadlineMs] = [Number.POSITIVE_INFINITY, performance.now() + timeoutMs]
   return context.terminal.interruptible(async signal => {
@@ -266,7 +275,7 @@ function awaitProtection(
       const ofLink = awaitedOf(pair?.sides.filter(isStandby).flatMap(({ link }) => causesOf(link, [])) ?? [])
       const status = pair && (!ofLink || isLate) ? await readStatus(pair) : undefined
       const awaited = status ? awaitedOf(status.causes) : ofLink
-      if (status && (!awaited || isLate)) return status
+      if (pair && status && (!awaited || isLate)) return { status, isDone: isComplete(status, pair.sides) }
       lines.show([{ name: 'Waiting', text: awaited?.title ?? 'The nodes do not respond' }])
     }
     throw new Interrupted('\nStopped waiting. The copies continue. To follow them, run: lockstep status')

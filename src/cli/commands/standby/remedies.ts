@@ -16,8 +16,8 @@ const WITHOUT_REMEDY: readonly string[] = [
 export const silentRemedy = (error: unknown): string =>
   error instanceof NodeUnreachable ? 'Start them.' : 'Remove the cause that the message names.'
 
-/** The error of PeerCheck has its own remedy. */
-const isDenied = ({ tasks }: LinkData): boolean =>
+/** True if a task lacks a permission. The error of PeerCheck has its own remedy, and concerns only a later switch. */
+export const isDenied = ({ tasks }: LinkData): boolean =>
   (tasks ?? []).some(
     ({ task_name: task, errors }) => task !== 'PeerCheck' && errors[0]?.error_code === 'AUTHORIZATION_ERROR',
   )
