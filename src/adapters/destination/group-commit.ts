@@ -3,7 +3,7 @@
 import type { ApiError } from '../../broker/metadata/api-error.ts'
 import { isRefusal, missingPermission } from '../../broker/metadata/missing-permission.ts'
 import { ErrorCode, errorName, errorOf } from '../../kafka/protocol/errors.ts'
-import type { GroupCommit, GroupOffset } from '../../link/ports/index.ts'
+import type { GroupCommit, GroupFailure, GroupOffset } from '../../link/ports/index.ts'
 
 /**
  * `commit` sends the offsets and resolves to the error code of each. An offset whose metadata exceeds this cluster's
@@ -32,7 +32,7 @@ export async function commitWithoutMember(
       message: `group '${groupId}' has a different type on this cluster (${errorName(refused)})`,
     }
   const topic = offsets[codes.indexOf(refused)]?.topic
-  return { kind: 'failed', errorCode: refused, message: refusalText(refused, { groupId, topic }) }
+  return { kind: 'failed', errorCode: refused, ...failureOf(refused, { groupId, topic }) }
 }
 
 /**
@@ -43,14 +43,16 @@ export const isDeletion = (offsets: readonly GroupOffset[]): boolean =>
   offsets.length > 0 && offsets.every(({ offset }) => offset < 0)
 
 /** Names the missing permission for an authorization error, and otherwise the error code. */
-export function refusalText(
+export function failureOf(
   errorCode: number,
   { groupId, topic }: { readonly groupId: string; readonly topic?: string | undefined },
-): string {
-  if (!isRefusal(errorCode)) return errorName(errorCode)
-  return errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED && topic !== undefined
-    ? missingPermission({ operation: 'READ', resource: 'TOPIC', name: topic })
-    : missingPermission({ operation: 'READ', resource: 'GROUP', name: groupId })
+): GroupFailure {
+  if (!isRefusal(errorCode)) return { message: errorName(errorCode) }
+  const message =
+    errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED && topic !== undefined
+      ? missingPermission({ operation: 'READ', resource: 'TOPIC', name: topic })
+      : missingPermission({ operation: 'READ', resource: 'GROUP', name: groupId })
+  return { message, isDenied: true }
 }
 
 /** Why the cluster has refused a change of group configs, if it has. Throws if a later attempt may succeed. */

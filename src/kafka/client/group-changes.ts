@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../protocol/errors.ts'
 import { OffsetCommitApi } from '../protocol/messages/08-offset-commit.ts'
+import { HeartbeatApi } from '../protocol/messages/12-heartbeat.ts'
 import { DeleteGroupsApi } from '../protocol/messages/42-delete-groups.ts'
 import { OffsetDeleteApi, type OffsetDeleteResponse } from '../protocol/messages/47-offset-delete.ts'
 import { AlterShareGroupOffsetsApi } from '../protocol/messages/91-alter-share-group-offsets.ts'
@@ -23,6 +24,19 @@ export const commitOffsets: OffsetsChange = async (to, groupId, offsets, timeout
   const version = to.versionFor(OffsetCommitApi.key, offsets.every(one => one.topicId) ? undefined : BY_NAME)
   const { response } = await to.send(OffsetCommitApi, { groupId, memberId: '', topics }, { version, timeoutMs })
   return codesOf(offsets, response.topics)
+}
+
+/**
+ * Whether the principal lacks READ on the group, which a commit needs. Any broker can tell, because it authorizes a
+ * heartbeat before it looks for the group or the member.
+ */
+export async function deniesCommits(to: Connection, groupId: string, signal?: AbortSignal): Promise<boolean> {
+  const { response } = await to.send(
+    HeartbeatApi,
+    { groupId, generationId: -1, memberId: 'lockstep-check' },
+    { signal },
+  )
+  return response.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED
 }
 
 /** Resolves to the error code of the group, followed by one for each offset. */

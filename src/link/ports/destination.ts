@@ -133,6 +133,14 @@ export interface Destination {
   readonly fence?: ExternalFence | undefined
   /** Absent if a reverse always works. It returns what was last read, and may begin another read. */
   readonly reverseLimits?: (() => ReverseLimits) | undefined
+  /**
+   * The permissions that the nodes lack to make these topics mirrors, and to write these groups' offsets. Each is a
+   * sentence with its remedy. It changes nothing. Absent if the nodes need no permissions.
+   */
+  missingPermissions?(of: {
+    readonly topics: readonly string[]
+    readonly groupIds: readonly string[]
+  }): Promise<string[]>
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
   /** Absent if an appended record is visible at once. */

@@ -55,6 +55,12 @@ export interface StableGroupOffsets extends SourceGroupOffsets {
   readonly pending: readonly GroupPartitions[]
 }
 
+export interface GroupFailure {
+  readonly message: string
+  /** The nodes lack a permission. */
+  readonly isDenied?: boolean
+}
+
 /** Committed offsets of a group here. */
 export type DestinationGroup =
   | {
@@ -65,8 +71,8 @@ export type DestinationGroup =
       /** Absent if the group has none, or they are unknown. */
       readonly members?: readonly GroupMember[]
     }
-  /** Its coordinator is loading, or cannot be reached. */
-  | { readonly kind: 'retriable'; readonly message: string }
+  /** Its coordinator is loading, cannot be reached, or refuses the nodes. */
+  | ({ readonly kind: 'retriable' } & GroupFailure)
 
 export type GroupCommit =
   /** `withoutMetadata`: the given offsets whose metadata was too long for this cluster. */
@@ -74,7 +80,7 @@ export type GroupCommit =
   | { readonly kind: 'in-use' }
   /** A group of another type has the name. */
   | { readonly kind: 'other-type'; readonly message: string }
-  | { readonly kind: 'failed'; readonly message: string; readonly errorCode?: number }
+  | ({ readonly kind: 'failed'; readonly errorCode?: number } & GroupFailure)
 
 export interface SourceGroups {
   /** The groups of all coordinators that respond. */

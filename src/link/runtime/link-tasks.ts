@@ -31,6 +31,7 @@ import type { EngineParts } from '../tasks/engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from '../tasks/groups/group-kinds.ts'
 import { upkeepPeriodMs } from '../tasks/groups/group-offsets-upkeep.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
+import { WayBackWrites } from '../tasks/groups/way-back-writes.ts'
 import { concurrently, inSequence, mergedRounds, type Round } from '../tasks/merged-rounds.ts'
 import { checkPeer, peerCheckPeriodMs } from '../tasks/peer-check.ts'
 import type { MirrorCheck } from '../tasks/promotion/mirror-check.ts'
@@ -328,6 +329,7 @@ function chainRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work
 function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
   let knownSelection: string | undefined
   const wayBack = new WayBackCheck(parts.clock)
+  const writes = new WayBackWrites(parts)
   return async signal => {
     const record = parts.desired.link(link.linkId)
     if (!record) return []
@@ -338,7 +340,8 @@ function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'
     if (selection !== knownSelection) link.task('AutoCreateMirror')?.start()
     knownSelection = selection
     if (errors.length > 0 || view.kind !== 'read') return errors
-    return await wayBack.errors(link.source, view.contents.mirrorsOfLink(link.linkId), signal)
+    const ofPeer = view.contents.mirrorsOfLink(link.linkId)
+    return [...(await wayBack.errors(link.source, ofPeer, signal)), ...(await writes.errors(link, ofPeer, signal))]
   }
 }
 

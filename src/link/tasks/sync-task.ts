@@ -133,9 +133,13 @@ const codes: Partial<Record<SourceFailure, string>> = {
   'unknown-topic': 'UNKNOWN_TOPIC_OR_PARTITION_ERROR',
 }
 
+/** This cluster has refused the nodes, which lack a permission. */
+export class NodesDenied extends Error {}
+
 /** Converts an exception into a task error, whose message starts with the topic or group that failed. */
 export function taskErrorOf(error: unknown, subject: Pick<TaskError, 'topic' | 'group'> = {}): TaskError {
-  const code = (error instanceof SourceError ? codes[error.failure] : undefined) ?? 'INTERNAL_ERROR'
+  const ofSource = error instanceof SourceError ? codes[error.failure] : undefined
+  const code = ofSource ?? (error instanceof NodesDenied ? 'AUTHORIZATION_ERROR' : 'INTERNAL_ERROR')
   const name = subject.group === undefined ? subject.topic : `group ${subject.group}`
   return { code, message: name === undefined ? messageOf(error) : `${name}: ${messageOf(error)}`, ...subject }
 }

@@ -13,6 +13,12 @@ import { taskErrorOf } from './sync-task.ts'
 /** Limits the average load on the standby to 20 topics per second. */
 const PERIOD_MS_PER_TOPIC = 50
 
+/** A mirror with a prefix is never reversed. */
+export const reversibleTopics = (ofPeer: readonly MirrorStatus[]): string[] =>
+  ofPeer.flatMap(({ mirrorTopic, state, chain }) =>
+    state === 'ACTIVE' && chain[0]?.topic === mirrorTopic ? mirrorTopic : [],
+  )
+
 export class WayBackCheck {
   readonly #clock: Clock
   #dueMs = Number.NEGATIVE_INFINITY
@@ -24,10 +30,7 @@ export class WayBackCheck {
 
   /** `ofPeer` are the peer's mirrors of the link. */
   async errors(source: SourceCluster, ofPeer: readonly MirrorStatus[], signal: AbortSignal): Promise<TaskError[]> {
-    // A mirror with a prefix is never reversed.
-    const names = ofPeer.flatMap(({ mirrorTopic, state, chain }) =>
-      state === 'ACTIVE' && chain[0]?.topic === mirrorTopic ? mirrorTopic : [],
-    )
+    const names = reversibleTopics(ofPeer)
     if (this.#clock.monotonicMs() >= this.#dueMs || (await this.#seemsGranted(source, names, signal))) {
       this.#denied = await this.#deniedOf(source, names, signal)
       this.#dueMs = this.#clock.monotonicMs() + names.length * PERIOD_MS_PER_TOPIC

@@ -268,3 +268,16 @@ test('the final sync of a topic keeps what is known of a group in other topics',
   ])
   await fixture.engine.stop()
 })
+
+test('a commit that this cluster denies is an authorization error of the task', async () => {
+  const fixture = await mirroring()
+  commitAtSource(fixture, 'billing', { 'orders/0': 7 })
+  fixture.cluster.commit = () => ({ kind: 'failed', isDenied: true, message: 'the nodes lack READ' }) as never
+  await round(fixture)
+  const task = fixture.engine.describeLink('west').tasks.find(({ name }) => name === 'ConsumerOffsetSync')
+  deepEqual(
+    task?.errors.map(({ code }) => code),
+    ['AUTHORIZATION_ERROR'],
+  )
+  await fixture.engine.stop()
+})

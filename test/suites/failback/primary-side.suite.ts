@@ -9,6 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { openExport } from '../../../src/cli/commands/tail/exported-records.ts'
+import { fakeTerminal } from '../../../src/cli/fakes/fake-terminal.ts'
+import { Program } from '../../../src/cli/program.ts'
 import { selecting } from '../../../src/link/fakes/planned-halves.ts'
 import { diagnosing } from '../../support/client-mode/client-fixture.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -57,6 +59,18 @@ async function create(region: Region, topic: string): Promise<void> {
 
 async function purge({ admin }: Region, topic: string): Promise<void> {
   await admin.deleteRecords(topic, { 0: (await admin.describe(topic)).partitions[0]?.highWatermark ?? 0 })
+}
+
+/** Runs the command through a context that names both clusters. */
+async function switchover(primary: Region, standby: Region) {
+  const home = await mkdtemp(join(tmpdir(), 'lockstep-contexts-'))
+  const terminal = fakeTerminal({})
+  const run = (line: string) => new Program({ terminal, env: { HOME: home } }, '0').run(line.split(' '))
+  await run(`context create standby --url ${standby.node.rest.origin}`)
+  await run(`context create primary --url ${primary.node.rest.origin} --peer standby`)
+  const code = await run('switchover --to standby --force --context primary')
+  await rm(home, { recursive: true })
+  return { code, output: terminal.written.err }
 }
 
 /** Resolves to the acknowledged offsets, once the fence has refused a record. */
@@ -161,6 +175,30 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       await awaitOffset(east, 150)
       strictEqual((await east.admin.consume(NEW))[0]?.records.length, 100)
       await rejects(east.application.consume(ORDERS), /Authoriz/)
+    }),
+  )
+
+  test(
+    "the primary's nodes report a revoked permission that they need only as the standby",
+    diagnosed(async () => {
+      const { east } = pair
+      const denials: Acl[] = [['GROUP', 'billing', 'LITERAL', 'User:lockstep', '*', 'READ', 'DENY']]
+      if (mode === 'client') denials.push(['TOPIC', PAYMENTS, 'LITERAL', 'User:lockstep', '*', 'DELETE', 'DENY'])
+      const errors = async () =>
+        JSON.stringify(await east.node.rest.call('GET', `/links/${east.link.name}?include_tasks=true`))
+      await awaitMirrors(pair.west, east)
+      doesNotMatch(await errors(), /could not become the standby/)
+      await east.grant(denials)
+      await eventually(async () => {
+        const output = await errors()
+        match(output, /could not become the standby.*lacks READ on the group billing/)
+        if (mode === 'client') match(output, /could not become the standby.*lacks DELETE on the topic shop.payments/)
+      }, WAIT)
+      const refused = await switchover(east, pair.west)
+      match(refused.output, /no topic was switched, because the primary could not become the standby/)
+      strictEqual(refused.code, 3)
+      await revoke(east, denials)
+      await eventually(async () => doesNotMatch(await errors(), /could not become the standby/), WAIT)
     }),
   )
 

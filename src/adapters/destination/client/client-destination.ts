@@ -139,7 +139,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
   const calls = new FinishCalls({ appender: { finish }, membership, send: options.finishAt, clock })
   const coordinates = (): boolean => term() !== undefined
   const admin = new TopicAdmin(client, cache, fence, term)
-  const groups = clientGroups({ client, mayWrite: coordinates, commits, clock, random })
+  const { missingOnGroups, ...groups } = clientGroups({ client, mayWrite: coordinates, commits, clock, random })
   const hasOtherNodes = (): boolean => membership.liveNodes().length > 1
   const needsState = (): boolean => coordinates() || !membership.hasLease()
   const stateBrokers = new StateBrokers({ client, topics: cache.topics, needsState, hasOtherNodes, clock })
@@ -213,6 +213,10 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     fence,
     takeover,
     reverseLimits: () => takeover.reverseLimits(),
+    async missingPermissions({ topics, groupIds }) {
+      const ofTopics = topics.map(topic => missingAccess(parts, topic, true))
+      return (await Promise.all([...ofTopics, missingOnGroups(groupIds)])).flat()
+    },
     // A cluster that does not respond shows in `conditions`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
     async refreshTopicConfigs(topicId) {

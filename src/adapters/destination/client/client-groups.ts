@@ -29,6 +29,7 @@ type ClientGroups = Pick<
   'groups' | 'commitGroupOffsets' | 'setShareGroupOffsets' | 'groupConfigs' | 'alterGroupConfigs'
 > & {
   readonly shareGroups: DestinationGroups
+  readonly missingOnGroups: GroupRequests['missingPermissions']
 }
 
 export function clientGroups({ client, commits, ...options }: ClientGroupsOptions): ClientGroups {
@@ -58,6 +59,7 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
       groupIds: () => listGroupIds({ cluster, kind: 'share' }, brokers),
       offsets: groupId => requests.readShareStarts(groupId),
     },
+    missingOnGroups: groupIds => requests.missingPermissions(groupIds),
     commitGroupOffsets: (groupId, offsets) => requests.commit(groupId, offsets),
     setShareGroupOffsets: (groupId, offsets) => requests.setShareStarts(groupId, offsets),
   }

@@ -37,7 +37,7 @@ export class GroupCoordinators {
 
   constructor(options: GroupCoordinatorsOptions) {
     this.#options = options
-    this.#find = mergingNames(async groupIds => findCoordinators(await options.brokers.to(this.#anyBroker()), groupIds))
+    this.#find = mergingNames(async groupIds => findCoordinators(await options.brokers.to(this.anyBroker()), groupIds))
     this.#delay = sharedDelay(options.clock)
   }
 
@@ -65,7 +65,7 @@ export class GroupCoordinators {
   }
 
   /** Rotates through the live brokers, so that an unreachable one does not fail every lookup. */
-  #anyBroker(): number {
+  anyBroker(): number {
     const live = this.#options.cluster.kafkaBrokers()
     const broker = live[this.#turn++ % Math.max(1, live.length)]
     if (!broker) throw new BrokerError('FindCoordinator', ErrorCode.COORDINATOR_NOT_AVAILABLE)

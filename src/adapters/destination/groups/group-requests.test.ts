@@ -281,6 +281,7 @@ test('a group that we have no rights to is told at once, with the right, and hol
   const refused = await groups.commit('theirs', [offset])
   ok(refused.kind === 'failed')
   match(refused.message, /lacks READ on the group theirs/)
+  ok(theirs.isDenied && refused.isDenied)
   refusal.code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
   const ofTopic = await groups.commit('mine', [offset])
   ok(ofTopic.kind === 'failed')

@@ -1,10 +1,11 @@
 /** Reads and writes the offsets of the groups of the destination, as an admin client does. */
 
+import { mapAll } from '../../../core/async/bounded-work.ts'
 import { sleep } from '../../../core/async/clock.ts'
 import type { GroupMembership } from '../../../core/vocabulary/group-members.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { ConnectionLanes, type ConnectionOpener } from '../../../kafka/client/connection-lanes.ts'
-import { alterShareOffsets, commitOffsets, deleteOffsets } from '../../../kafka/client/group-changes.ts'
+import { alterShareOffsets, commitOffsets, deleteOffsets, deniesCommits } from '../../../kafka/client/group-changes.ts'
 import { groupMembers } from '../../../kafka/client/group-members.ts'
 import {
   describeShareGroupOffsets,
@@ -20,7 +21,7 @@ import {
   type GroupOffset,
   NotLinkCoordinator,
 } from '../../../link/ports/index.ts'
-import { commitWithoutMember, isDeletion, refusalText } from '../group-commit.ts'
+import { commitWithoutMember, failureOf, isDeletion } from '../group-commit.ts'
 import { GroupCoordinators, type GroupCoordinatorsOptions, isCoordinatorError } from './group-coordinators.ts'
 
 interface GroupRequestsOptions extends GroupCoordinatorsOptions {
@@ -88,8 +89,17 @@ export class GroupRequests {
   async setShareStarts(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
     const result = await this.#write(groupId, connection => setStartsAt(connection, groupId, offsets))
     return typeof result === 'number'
-      ? { kind: 'failed', errorCode: result, message: refusalText(result, { groupId }) }
+      ? { kind: 'failed', errorCode: result, ...failureOf(result, { groupId }) }
       : result
+  }
+
+  /** A sentence with the remedy for each group whose offsets the nodes may not write. Rejects if that is unknown. */
+  async missingPermissions(groupIds: readonly string[]): Promise<string[]> {
+    const found = await mapAll(groupIds, async groupId => {
+      const isDenied = await deniesCommits(await this.#options.brokers.to(this.#coordinators.anyBroker()), groupId)
+      return isDenied ? failureOf(ErrorCode.GROUP_AUTHORIZATION_FAILED, { groupId }).message : []
+    })
+    return found.flat()
   }
 
   #write<T extends object>(groupId: string, send: (connection: Connection) => Promise<T>): Promise<T | number> {
@@ -117,7 +127,7 @@ export class GroupRequests {
 }
 
 function unreadable(errorCode: number, of: { groupId: string; topic?: string }): DestinationGroup {
-  return { kind: 'retriable', message: refusalText(errorCode, of) }
+  return { kind: 'retriable', ...failureOf(errorCode, of) }
 }
 
 const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: GroupMembership): DestinationGroup => ({
@@ -141,7 +151,7 @@ async function setStartsAt(to: Connection, groupId: string, offsets: readonly Gr
   if (errorCode === ErrorCode.NON_EMPTY_GROUP) return { kind: 'in-use' }
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
     return { kind: 'other-type', message: `group '${groupId}' has a different type on this cluster` }
-  return { kind: 'failed', message: refusalText(errorCode, { groupId, topic }) }
+  return { kind: 'failed', ...failureOf(errorCode, { groupId, topic }) }
 }
 
 /** An error code per offset. */

@@ -64,7 +64,13 @@ function fixture(options: { nodes: number[]; topics?: Record<string, number[][]>
     },
     transactions: { abort: unused },
     brokers: { to: unused },
-    groups: { read: unused, commit: unused, readShareStarts: unused, setShareStarts: unused },
+    groups: {
+      read: unused,
+      commit: unused,
+      readShareStarts: unused,
+      setShareStarts: unused,
+      missingPermissions: unused,
+    },
     random: seededRandom(5),
   })
   return { destination, moved, controller, created, grown, guarded }

@@ -63,7 +63,7 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly nodeLogs: Pick<NodeLogs, 'call'>
   readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse' | 'settled'>
   readonly transactions: Pick<TransactionAborts, 'abort'>
-  readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts'>
+  readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts' | 'missingPermissions'>
   readonly brokers: Connections
   readonly random: Random
   readonly staleReason: () => string | undefined
@@ -245,6 +245,10 @@ export class JoinedDestination extends ClusterDestination implements Destination
   #groupsOf(kind: ListedKind): Promise<readonly string[]> {
     const { controller, brokers } = this.#options
     return listGroupIds({ cluster: joinedView(() => controller.image), kind }, brokers)
+  }
+
+  missingPermissions({ groupIds }: { readonly groupIds: readonly string[] }): Promise<string[]> {
+    return this.#options.groups.missingPermissions(groupIds)
   }
 
   setShareGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {

@@ -5,10 +5,11 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { type GroupMember, membersText } from '../../../core/vocabulary/group-members.ts'
 import type { GroupSyncState } from '../../api/engine-api.ts'
 import { isSelectedFor, type NameFilter } from '../../config/name-filters.ts'
-import type { GroupCommit } from '../../ports/index.ts'
+import type { GroupCommit, GroupFailure } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { NodesDenied } from '../sync-task.ts'
 import type { GroupKind } from './group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
 import { isClamped, placeText, planGroup, type Rewind, recordOf, rewindOf, type WantedOffset } from './plan-group.ts'
@@ -88,7 +89,7 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   const found = await abortable(kind.here(destination, group), signal)
   if (found.kind !== 'offsets') {
     for (const offset of wanted) report(offset, { state: 'FAILED', reason: found.message })
-    throw new Error(found.message)
+    throw errorOf(found)
   }
   const known = { here: found.offsets, written: desired.groupOffsets(linkId, group) }
   const plan = planGroup({
@@ -125,8 +126,11 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
       rewind: found.hasMembers ? undefined : rewindOf(offset, offset.here),
     })
   if (result.kind === 'committed') for (const offset of renewals) report(offset, { ...held(offset), write: 'renewal' })
-  if (result.kind === 'failed') throw new Error(result.message)
+  if (result.kind === 'failed') throw errorOf(result)
 }
+
+const errorOf = ({ message, isDenied }: GroupFailure): Error =>
+  isDenied ? new NodesDenied(message) : new Error(message)
 
 function held(wanted: WantedOffset): Outcome {
   if (!isClamped(wanted)) return { state: 'SYNCED' }

@@ -5,12 +5,12 @@ import { changeTopics } from '../../../adapters/destination/client/cache/control
 import { deniedOperations } from '../../../adapters/destination/client/cache/topic-permissions.ts'
 import type { AclOperationName } from '../../../broker/metadata/authorizer.ts'
 import { isRefusal, missingPermission, type NeededPermission } from '../../../broker/metadata/missing-permission.ts'
+import { deniesCommits } from '../../../kafka/client/group-changes.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
 import { requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import { createTopics } from '../../../kafka/client/topic-requests.ts'
 import { endTransaction, over } from '../../../kafka/client/transaction-requests.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
-import { HeartbeatApi } from '../../../kafka/protocol/messages/12-heartbeat.ts'
 
 /** The topic need not exist. */
 export async function missingOnTopic(
@@ -37,11 +37,9 @@ async function mayCreate(client: KafkaClient, name: string): Promise<boolean> {
   return !results.some(({ errorCode }) => isRefusal(errorCode))
 }
 
-/** A broker authorizes the heartbeat before it finds that the member is unknown. */
 export async function missingOnGroup(client: KafkaClient, name: string): Promise<NeededPermission[]> {
-  const request = { groupId: name, generationId: -1, memberId: 'lockstep-check' }
-  const { errorCode } = (await sendToAny(client, (to, signal) => to.send(HeartbeatApi, request, { signal }))).response
-  return isRefusal(errorCode) ? [{ operation: 'READ', resource: 'GROUP', name }] : []
+  const isDenied = await sendToAny(client, (to, signal) => deniesCommits(to, name, signal))
+  return isDenied ? [{ operation: 'READ', resource: 'GROUP', name }] : []
 }
 
 /** InitProducerId would fence a running node. No transaction has the producer id -1, so this request ends none. */
