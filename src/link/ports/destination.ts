@@ -135,7 +135,7 @@ export interface Destination {
   readonly reverseLimits?: (() => ReverseLimits) | undefined
   /**
    * The permissions that the nodes lack to make these topics mirrors, and to write these groups' offsets. Each is a
-   * sentence with its remedy. It changes nothing. Absent if the nodes need no permissions.
+   * sentence with its remedy. It grants none. Absent if the nodes need no permissions.
    */
   missingPermissions?(of: {
     readonly topics: readonly string[]

@@ -184,7 +184,7 @@ test('a reverse says on both sides that the source cannot read of it, and goes o
   await fixture.pass(20_000, 1000)
   for (const validateOnly of [true, false]) {
     const [row] = await runAction(west, 'reverse-and-start-mirror', { validateOnly })
-    match(textsOf(row?.warnings).join(), /^The reverse waits while .* is not authorized to read __lockstep_status/)
+    match(textsOf(row?.warnings).join(), /^The reverse may wait, .* is not authorized to read __lockstep_status/)
   }
   await fixture.pass(20_000)
   deepEqual(states(fixture), ['PENDING_SYNCHRONIZE', undefined])

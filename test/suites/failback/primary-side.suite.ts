@@ -183,7 +183,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
     diagnosed(async () => {
       const { east } = pair
       const denials: Acl[] = [['GROUP', 'billing', 'LITERAL', 'User:lockstep', '*', 'READ', 'DENY']]
-      if (mode === 'client') denials.push(['TOPIC', PAYMENTS, 'LITERAL', 'User:lockstep', '*', 'DELETE', 'DENY'])
+      if (mode === 'client') denials.push(['TOPIC', PAYMENTS, 'LITERAL', 'User:lockstep', '*', 'WRITE', 'DENY'])
       const errors = async () =>
         JSON.stringify(await east.node.rest.call('GET', `/links/${east.link.name}?include_tasks=true`))
       await awaitMirrors(pair.west, east)
@@ -192,7 +192,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       await eventually(async () => {
         const output = await errors()
         match(output, /could not become the standby.*lacks READ on the group billing/)
-        if (mode === 'client') match(output, /could not become the standby.*lacks DELETE on the topic shop.payments/)
+        if (mode === 'client') match(output, /could not become the standby.*WRITE.*shop.payments/)
       }, WAIT)
       const refused = await switchover(east, pair.west)
       match(refused.output, /no topic was switched, because the primary could not become the standby/)

@@ -214,8 +214,8 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     takeover,
     reverseLimits: () => takeover.reverseLimits(),
     async missingPermissions({ topics, groupIds }) {
-      const ofTopics = topics.map(topic => missingAccess(parts, topic, true))
-      return (await Promise.all([...ofTopics, missingOnGroups(groupIds)])).flat()
+      const ofTopics = await missingOnTopics(parts, topics)
+      return [...ofTopics, ...(await missingOnGroups(groupIds.filter(id => !fence.acls.grantsItselfGroup(id))))]
     },
     // A cluster that does not respond shows in `conditions`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
@@ -362,6 +362,14 @@ async function missingAccess(
     topic,
     MIRROR_OPERATIONS.filter(operation => operation !== 'WRITE' || !isBlocked),
   )
+}
+
+/** Probes whether the nodes would grant themselves the access only if some is missing. */
+async function missingOnTopics(parts: Parts, topics: readonly string[]): Promise<string[]> {
+  const find = async () => (await Promise.all(topics.map(topic => missingAccess(parts, topic)))).flat()
+  if ((await find()).length === 0) return []
+  await parts.fence.acls.prepare()
+  return await find()
 }
 
 async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<Warning[]> {

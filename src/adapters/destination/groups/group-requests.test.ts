@@ -290,3 +290,15 @@ test('a group that we have no rights to is told at once, with the right, and hol
   coordinator.set('theirs', 2)
   strictEqual((await groups.read('theirs')).kind, 'offsets')
 })
+
+test('any reachable broker tells which groups the nodes may not write', async () => {
+  const { groups, brokers } = fixture()
+  const HeartbeatRequest = ({ groupId }: { groupId: string }) => ({
+    errorCode: groupId === 'theirs' ? ErrorCode.GROUP_AUTHORIZATION_FAILED : ErrorCode.NOT_COORDINATOR,
+  })
+  brokers.responses.delete(1)
+  brokers.responses.set(2, { HeartbeatRequest })
+  match(String(await groups.missingPermissions(['mine', 'theirs'])), /^[^,]* lacks READ on the group theirs[^,]*$/)
+  brokers.responses.clear()
+  await rejects(groups.missingPermissions(['mine']), /is not there/)
+})

@@ -95,11 +95,17 @@ export class GroupRequests {
 
   /** A sentence with the remedy for each group whose offsets the nodes may not write. Rejects if that is unknown. */
   async missingPermissions(groupIds: readonly string[]): Promise<string[]> {
-    const found = await mapAll(groupIds, async groupId => {
-      const isDenied = await deniesCommits(await this.#options.brokers.to(this.#coordinators.anyBroker()), groupId)
-      return isDenied ? failureOf(ErrorCode.GROUP_AUTHORIZATION_FAILED, { groupId }).message : []
-    })
-    return found.flat()
+    if (groupIds.length === 0) return []
+    const { brokers, cluster } = this.#options
+    for (let left = cluster.kafkaBrokers().length - 1; ; left--) {
+      try {
+        const to = await brokers.to(this.#coordinators.anyBroker())
+        const denied = await mapAll(groupIds, async groupId => ((await deniesCommits(to, groupId)) ? groupId : []))
+        return denied.flat().map(groupId => failureOf(ErrorCode.GROUP_AUTHORIZATION_FAILED, { groupId }).message)
+      } catch (error) {
+        if (left <= 0) throw error
+      }
+    }
   }
 
   #write<T extends object>(groupId: string, send: (connection: Connection) => Promise<T>): Promise<T | number> {

@@ -172,7 +172,7 @@ function peerWarnings(contents: StatusContents, { linkId, name }: LinkRecord): s
   const weakness = contents.cluster?.fenceWeakness
   return [
     problem &&
-      `The reverse waits while the other side of link '${name}' has an error. Its last check reported: "${problem}"`,
+      `The reverse may wait, or leave the new standby incomplete, while the other side of link '${name}' has an error. Its last check reported: "${problem}"`,
     weakness &&
       'Stop the producers first, because the remote cluster cannot block them. The reverse waits until they have ' +
         `stopped. Its nodes report: "${weakness}"`,

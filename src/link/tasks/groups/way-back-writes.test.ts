@@ -47,10 +47,10 @@ function fixture() {
   return { state, run }
 }
 
-test('only the selected groups that may read a mirror are checked', async () => {
+test('only the selected groups with offsets in a mirror are checked', async () => {
   const { state, run } = fixture()
   await run({})
-  deepEqual(state.asked, [{ topics: ['orders'], groupIds: ['billing', 'unread', 'queue'] }])
+  deepEqual(state.asked, [{ topics: ['orders'], groupIds: ['billing', 'queue'] }])
 })
 
 test('a revocation is found within the period, outlasts a failed check, and ends soon after the grant', async () => {

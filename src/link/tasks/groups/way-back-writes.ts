@@ -29,6 +29,7 @@ export class WayBackWrites {
   readonly #parts: Parts
   #dueMs = Number.NEGATIVE_INFINITY
   #missing: readonly string[] = []
+  #groups: readonly string[] = []
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -49,17 +50,23 @@ export class WayBackWrites {
   async #check(half: Half, topics: readonly string[], signal: AbortSignal): Promise<void> {
     const { destination, clock } = this.#parts
     if (!destination.missingPermissions) return
-    const groupIds = await syncedGroupsOf(half, new Set(topics), signal)
-    this.#missing = await abortable(destination.missingPermissions({ topics, groupIds }), signal)
-    const loadMs = (topics.length + groupIds.length) * PERIOD_MS_PER_NAME
-    this.#dueMs = clock.monotonicMs() + Math.max(loadMs, this.#missing.length === 0 ? PERIOD_MS : 0)
+    let periodMs = 0
+    try {
+      this.#groups = await syncedGroupsOf(half, { topics: new Set(topics), before: new Set(this.#groups) }, signal)
+      const groupIds = this.#groups.map(groupId => groupPrefixOf(half.configs) + groupId)
+      this.#missing = await abortable(destination.missingPermissions({ topics, groupIds }), signal)
+      if (this.#missing.length === 0) periodMs = PERIOD_MS
+    } finally {
+      const loadMs = (topics.length + this.#groups.length) * PERIOD_MS_PER_NAME
+      this.#dueMs = clock.monotonicMs() + Math.max(loadMs, periodMs)
+    }
   }
 }
 
-/** The local ids of the selected groups that have offsets in these topics at the standby, or that may have some. */
+/** The selected groups that have offsets in these topics at the standby. One that cannot be read stays as `before`. */
 async function syncedGroupsOf(
   { source, configs }: Half,
-  topics: ReadonlySet<string>,
+  { topics, before }: Record<'topics' | 'before', ReadonlySet<string>>,
   signal: AbortSignal,
 ): Promise<string[]> {
   if (!configs.must('consumer.offset.sync.enable')) return []
@@ -69,9 +76,7 @@ async function syncedGroupsOf(
   const ofKinds = groupKinds.map(async kind => {
     const groupIds = selected.filter(group => kind.keeps(group)).map(({ groupId }) => groupId)
     const found = groupIds.length > 0 ? await kind.atSource(source, groupIds, signal) : undefined
-    return groupIds.filter(
-      id => found?.failures.has(id) || found?.offsets.get(id)?.some(({ topic }) => topics.has(topic)),
-    )
+    return groupIds.filter(id => found?.offsets.get(id)?.some(({ topic }) => topics.has(topic)) ?? before.has(id))
   })
-  return (await Promise.all(ofKinds)).flat().map(groupId => groupPrefixOf(configs) + groupId)
+  return (await Promise.all(ofKinds)).flat()
 }

@@ -189,6 +189,11 @@ export class AclFence {
     return this.#mayAlterAcls && this.#defaults.grantee !== undefined
   }
 
+  /** The same for a group. */
+  grantsItselfGroup(groupId: string): boolean {
+    return this.grantsItself && this.#kept.restoresAccessTo(groupId)
+  }
+
   /** Makes `intended` current. It waits in the queue, because the cache discards a poll that overlaps a change. */
   async refresh(): Promise<void> {
     await this.#queue.run(() => this.#options.cache.pollAcls())

@@ -251,3 +251,24 @@ test('nodes that have lost ALTER on the cluster report that no stop can finish',
   match(releaseBlocker(successor) ?? '', /fence cannot be removed, because .* lacks ALTER on the cluster/)
   equal(successor.fence?.weakness('orders'), undefined)
 })
+
+test('a primary lacks only the permissions that its nodes would not grant themselves as the standby', async t => {
+  const { destination, may } = await start(t)
+  const topicId = await createMirror(destination, 'orders')
+  await destination.createAcls([allow(on('GROUP', 'billing'), 'User:app', READ)])
+  await release(destination, topicId)
+  await withdraw(destination)
+  ok(!may('link', 'READ', 'billing', 'GROUP'))
+  deepEqual(await destination.missingPermissions?.({ topics: ['orders'], groupIds: ['billing'] }), [])
+})
+
+test('a primary that has never had a mirror finds out that it can grant itself a topic, but not a group', async t => {
+  const { bench, destination, may } = await start(t)
+  const ofOperator = [on('TOPIC', 'orders'), on('GROUP', 'billing')].map(pattern => allow(pattern, 'User:app', READ))
+  await bench.node.controller.acls.createAcls(ofOperator)
+  await destination.refreshAcls()
+  ok(!may('link', 'READ', 'orders'))
+  const missing = await destination.missingPermissions?.({ topics: ['orders'], groupIds: ['billing'] })
+  match(String(missing), /^[^,]* lacks READ on the group billing[^,]*$/)
+  deepEqual(new Set(bench.acls()), new Set(ofOperator))
+})

@@ -123,6 +123,14 @@ export class KeptAccess {
     return this.#ofMirrors.get(topic)?.grants ?? []
   }
 
+  /** True if a synced ACL has closed the group, so that the nodes get their access back with the next mirror. */
+  restoresAccessTo(groupId: string): boolean {
+    return this.#ofPatterns.keys().some(key => {
+      const pattern = this.#ofPatterns.get(key)?.pattern
+      return pattern?.resourceType === AclResource.GROUP && coversName(pattern, groupId)
+    })
+  }
+
   /** True if the ACL would be the first on a resource that the nodes use. */
   closes(acl: AclBinding, mirrors: readonly string[]): boolean {
     if (mirrors.some(topic => coversTopic(acl, topic) && this.#acls.covering(topic).length === 0)) return true
