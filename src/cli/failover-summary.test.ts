@@ -73,7 +73,10 @@ test('the summary has totals, names each cause once, and needs at most 25 lines'
       const lines = (out + err).trimEnd().split('\n')
       ok(lines.length <= 25 && lines.every(line => line.length <= 80), out + err)
       const text = out.replace(/\s+/g, ' ')
-      match(text, /Lost 100 records of .* and 18 more\. An unknown number in 20 partitions\. 20 open transactions\./)
+      match(
+        text,
+        /Lost 100 records of .* and 18 more\. An unknown number of records in 20 partitions\. 20 open transactions\./,
+      )
       match(
         text,
         /Repeated 200 records that .* had committed\. About 600 records, if .* at 5 s instead of 30 s, expect about 100\./,

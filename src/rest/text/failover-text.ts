@@ -57,7 +57,7 @@ function lostText(rows: readonly AlterRow[]): string {
     recordsOf(lagging.filter(row => !endsAtCut(row))),
     // The lag counts offsets, which include transaction markers. The export beside it counts records.
     recordsOf(lagging.filter(endsAtCut), 'Up to '),
-    unknown > 0 && `An unknown number in ${counted(unknown, 'partition')}.`,
+    unknown > 0 && `An unknown number of records in ${counted(unknown, 'partition')}.`,
     others.length > 0 && `Possibly records of ${namesOf(others)}.`,
     aborted > 0 && `${counted(aborted, 'open transaction')}.`,
     `${lagging.length + others.length + unknown + aborted > 0 ? 'Also' : 'Only'} what the source ${later}.`,
