@@ -211,7 +211,7 @@ function ofDestination(plan: Facts): Finding[] {
       request.purpose === 'disaster-recovery' && new Set(nodes.map(({ host }) => host)).size < estimates.nodes,
       'WARNING',
       'nodes',
-      `Mirroring stops or falls behind while one host is down. Name ${estimates.nodes} hosts with --node.`,
+      `Mirroring stops or falls behind while one host is down. Name ${estimates.nodes} different hosts with --node.`,
     ),
     ...when(
       choice.mode === 'client' && destination?.manager,
