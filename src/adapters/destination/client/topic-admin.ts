@@ -1,6 +1,7 @@
 /** Creates and grows the mirror topics of client mode. */
 
 import type { ApiError } from '../../../broker/metadata/api-error.ts'
+import { explained } from '../../../broker/metadata/missing-permission.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
@@ -117,7 +118,8 @@ export class TopicAdmin {
           ? { ...last, errorCode: ErrorCode.NONE }
           : last
       })
-      if ('refusal' in found) return { failure: failureOf(found.refusal), hasResponse: true }
+      const create = { operation: 'CREATE', resource: 'TOPIC', name: request.name } as const
+      if ('refusal' in found) return { failure: failureOf(explained(found.refusal, create)), hasResponse: true }
       const fenced = { ...request, configs: found.configs }
       if (!isDryRun || request.partitions === 1) return fenced
       last = undefined

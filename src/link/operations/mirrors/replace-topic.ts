@@ -48,6 +48,7 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
   if (creation.sourceTopicId !== plan.sourceTopic.topicId)
     throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: mirrorTopic, link: link.name })
   await assertReplicable(context, creation)
+  await assertPermitted(context, creation)
   const intent: MirrorCreationRecord = {
     ...creation,
     // The link's start offset could leave out history that the deleted topic had.
@@ -74,6 +75,18 @@ async function assertReplicable(
   const result = await admin().createTopic(request, { validateOnly: true })
   if (result.ok || !/replication.factor/i.test(result.message)) return
   const reason = `the cluster would refuse its new copy (${result.message}). Start its brokers, or change mirror.replication.factor`
+  throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
+}
+
+/** Kafka checks the permission for a name before it finds that the topic exists. */
+async function assertPermitted(
+  { admin }: Context,
+  { mirrorTopic, replicationFactor }: MirrorCreationRecord,
+): Promise<void> {
+  const request = { name: mirrorTopic, partitions: 1, replicationFactor, configs: new Map() }
+  const result = await admin().createTopic(request, { validateOnly: true })
+  if (result.ok || !result.message.includes('lacks CREATE')) return
+  const reason = `the cluster would refuse its new copy, because ${result.message}`
   throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
 }
 
