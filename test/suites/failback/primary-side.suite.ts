@@ -26,6 +26,10 @@ const TOPICS = ['shop.orders', 'shop.payments', 'shop.denied', 'shop.expired', '
 const [ORDERS, PAYMENTS, DENIED, EXPIRED, NEW] = TOPICS
 const READER = allow('app', ['TOPIC', ORDERS], 'READ')
 const REVERSE = 'mirror reverse-and-start --pattern .* --together'
+const noCreation = (topic: string): Acl[] => [
+  ['TOPIC', topic, 'LITERAL', 'User:lockstep', '*', 'CREATE', 'DENY'],
+  ['CLUSTER', 'kafka-cluster', 'LITERAL', 'User:lockstep', '*', 'CREATE', 'DENY'],
+]
 const SCOPE = { 'acl.sync.scope': 'SELECTION' }
 
 let pair: RegionPair
@@ -59,6 +63,12 @@ async function create(region: Region, topic: string): Promise<void> {
 
 async function purge({ admin }: Region, topic: string): Promise<void> {
   await admin.deleteRecords(topic, { 0: (await admin.describe(topic)).partitions[0]?.highWatermark ?? 0 })
+}
+
+/** East learns of the failover from west's status topic, which is written a moment later. */
+async function failOver(topics: string): Promise<void> {
+  await pair.west.run(`mirror failover ${topics} ${FORCED}`)
+  await eventually(() => pair.east.run(`mirror truncate-and-restore ${topics} --recopy --dry-run`), WAIT)
 }
 
 /** Runs the command through a context that names both clusters. */
@@ -183,7 +193,8 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
     diagnosed(async () => {
       const { east } = pair
       const denials: Acl[] = [['GROUP', 'billing', 'LITERAL', 'User:lockstep', '*', 'READ', 'DENY']]
-      if (mode === 'client') denials.push(['TOPIC', PAYMENTS, 'LITERAL', 'User:lockstep', '*', 'WRITE', 'DENY'])
+      if (mode === 'client')
+        denials.push(['TOPIC', PAYMENTS, 'LITERAL', 'User:lockstep', '*', 'WRITE', 'DENY'], ...noCreation(ORDERS))
       const errors = async () =>
         JSON.stringify(await east.node.rest.call('GET', `/links/${east.link.name}?include_tasks=true`))
       await awaitMirrors(pair.west, east)
@@ -193,6 +204,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
         const output = await errors()
         match(output, /could not become the standby.*lacks READ on the group billing/)
         if (mode === 'client') match(output, /could not become the standby.*WRITE.*shop.payments/)
+        if (mode === 'client') match(output, /could not become the standby.*lacks CREATE on the topic shop.orders/)
       }, WAIT)
       const refused = await switchover(east, pair.west)
       match(refused.output, /no topic was switched, because the primary could not become the standby/)
@@ -208,7 +220,7 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
       t.after(() => rm(folder, { recursive: true }))
       await awaitMirrors(west, east)
-      await west.run(`mirror failover --pattern .* ${FORCED}`)
+      await failOver('--pattern .*')
       for (const topic of TOPICS) await produce(west, topic, 500)
       for (const region of [east, west]) await purge(region, EXPIRED)
       for (const topic of [ORDERS, DENIED, NEW]) await produce(east, topic, 10)
@@ -243,5 +255,24 @@ describe(`a primary in ${mode} mode and its standby`, { skip: skipWithout('java'
       await consumer('close')
       await whenReady(east, REVERSE, FORCED)
       await east.application.produce(DENIED, { idempotent: false, records: [{ value: 'back' }] })
+    })())
+
+  test('a restore deletes no topic that the nodes may not create again', t =>
+    diagnosed(async () => {
+      const { east, west } = pair
+      const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
+      t.after(() => rm(folder, { recursive: true }))
+      await awaitMirrors(west, east, [PAYMENTS])
+      await failOver(PAYMENTS)
+      await produce(east, PAYMENTS, 10)
+      const ends = async () => (await east.admin.describe(PAYMENTS)).partitions.map(each => each.highWatermark)
+      const before = await ends()
+      await east.grant(noCreation(PAYMENTS))
+      const restore = `mirror truncate-and-restore ${PAYMENTS} --recopy --export-dir ${folder} ${FORCED}`
+      match((await east.attempt(restore)).output, /lacks\s+CREATE\s+on\s+the\s+topic\s+shop.payments/)
+      deepStrictEqual(await ends(), before)
+      await revoke(east, noCreation(PAYMENTS))
+      await eventually(() => east.run(restore), WAIT)
+      await awaitMirrors(east, west, [PAYMENTS])
     })())
 })

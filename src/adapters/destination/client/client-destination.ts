@@ -39,6 +39,7 @@ import { ClientTakeover } from './client-takeover.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members, Membership } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
+import { missingAccess, missingAsStandby } from './missing-access.ts'
 import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
 import { SearchWatch } from './preview/search-watch.ts'
@@ -90,8 +91,6 @@ interface Parts extends ClientDestinationOptions {
 }
 
 const NOT_REMOVABLE = 'the write fence cannot be removed, because'
-/** The validation of the topic covers CREATE. */
-const MIRROR_OPERATIONS = ['READ', 'WRITE', 'DELETE', 'ALTER', 'ALTER_CONFIGS'] as const
 
 /** Resolves when the cluster's topics, configs and ACLs are in memory. */
 export async function openClientDestination(options: ClientDestinationOptions): Promise<ClientDestination> {
@@ -213,10 +212,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     fence,
     takeover,
     reverseLimits: () => takeover.reverseLimits(),
-    async missingPermissions({ topics, groupIds }) {
-      const ofTopics = await missingOnTopics(parts, topics)
-      return [...ofTopics, ...(await missingOnGroups(groupIds.filter(id => !fence.acls.grantsItselfGroup(id))))]
-    },
+    missingPermissions: names => missingAsStandby({ ...parts, missingOnGroups }, names),
     // A cluster that does not respond shows in `conditions`.
     refreshTopics: () => cache.topics.poll([]).catch(() => {}),
     async refreshTopicConfigs(topicId) {
@@ -337,7 +333,7 @@ function releaseCheck(parts: Parts): ClientHandOverOptions['releaseFault'] {
     if (fault !== undefined) return fault
     const { name } = cache.requireTopic(topicId)
     // A failover finishes with the fence's configs.
-    const [missing] = action === 'promote' ? await missingOn(name, ['ALTER_CONFIGS']) : []
+    const [missing] = action === 'promote' ? await missingOn(name, ['ALTER_CONFIGS']).catch(() => []) : []
     return missing === undefined ? releaseBlocker(parts, name) : `${NOT_REMOVABLE} ${missing}`
   }
 }
@@ -345,31 +341,6 @@ function releaseCheck(parts: Parts): ClientHandOverOptions['releaseFault'] {
 function releaseBlocker({ fence }: Parts, topic: string): string | undefined {
   if (fence.isRemovable(topic)) return undefined
   return `${NOT_REMOVABLE} ${missingPermission({ operation: 'ALTER', resource: 'CLUSTER' })}`
-}
-
-/** Why the nodes could not write a mirror of this name, each with its remedy. */
-async function missingAccess(
-  { fence: { acls }, missingOn }: Parts,
-  topic: string,
-  replacesDeny = false,
-): Promise<string[]> {
-  const denial = acls.denialOf(topic, { isPlanned: true, replacesDeny })
-  // A DENY does not stop a super user.
-  if (denial !== undefined && (await missingOn(topic, ['WRITE'])).length > 0) return [denial]
-  if (acls.grantsItself) return []
-  const isBlocked = replacesDeny || acls.replacesWriteBlock(topic)
-  return await missingOn(
-    topic,
-    MIRROR_OPERATIONS.filter(operation => operation !== 'WRITE' || !isBlocked),
-  )
-}
-
-/** Probes whether the nodes would grant themselves the access only if some is missing. */
-async function missingOnTopics(parts: Parts, topics: readonly string[]): Promise<string[]> {
-  const find = async () => (await Promise.all(topics.map(topic => missingAccess(parts, topic)))).flat()
-  if ((await find()).length === 0) return []
-  await parts.fence.acls.prepare()
-  return await find()
 }
 
 async function previewMirror(parts: Parts, mirror: PlannedMirror): Promise<Warning[]> {

@@ -16,11 +16,19 @@ const WITHOUT_REMEDY: readonly string[] = [
 export const silentRemedy = (error: unknown): string =>
   error instanceof NodeUnreachable ? 'Start them.' : 'Remove the cause that the message names.'
 
-/** True if a task lacks a permission. The error of PeerCheck has its own remedy, and concerns only a later switch. */
-export const isDenied = ({ tasks }: LinkData): boolean =>
-  (tasks ?? []).some(
-    ({ task_name: task, errors }) => task !== 'PeerCheck' && errors[0]?.error_code === 'AUTHORIZATION_ERROR',
+const deniedTasks = ({ tasks }: LinkData): string[] =>
+  (tasks ?? []).flatMap(({ task_name: task, errors }) =>
+    errors.some(({ error_code: code }) => code === 'AUTHORIZATION_ERROR') ? task : [],
   )
+
+/** True if a task lacks a permission. The error of PeerCheck concerns only a later switch. */
+export const isDenied = (link: LinkData): boolean => deniedTasks(link).some(task => task !== 'PeerCheck')
+
+/** The error of PeerCheck names its own grant. */
+function grantRemedy(link: LinkData): string {
+  if (isDenied(link)) return 'Grant that user the permission, or remove a DENY ACL that overrides it. '
+  return deniedTasks(link).length > 0 ? 'Look for a DENY ACL first, because it overrides every grant. ' : ''
+}
 
 export function remedyOf(code: string, link: LinkData): string | null {
   if (code === 'SOURCE_UNAVAILABLE')
@@ -29,7 +37,7 @@ export function remedyOf(code: string, link: LinkData): string | null {
     return "Put the current password into that cluster's client file on each node's host. If the link has it in its properties instead, use: lockstep link update"
   if (code === 'NODE_UNHEALTHY') return 'Start or repair the node. For details, run: lockstep node list'
   if (code === 'TASK_FAILING')
-    return `${isDenied(link) ? 'Grant that user the permission, or remove a DENY ACL that overrides it. ' : ''}For all errors, run: lockstep link task list ${link.link_name}`
+    return `${grantRemedy(link)}For all errors, run: lockstep link task list ${link.link_name}`
   if (!WITHOUT_REMEDY.includes(code)) return null
   return healthReasons[code as HealthCode].remedy.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
 }

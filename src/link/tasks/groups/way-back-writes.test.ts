@@ -4,15 +4,30 @@ import { test } from 'node:test'
 import { WayBackWrites } from './way-back-writes.ts'
 
 function fixture() {
-  const state = { nowMs: 0, missing: [] as string[], isDown: false, topics: ['orders'], asked: [] as object[] }
+  const state = {
+    nowMs: 0,
+    missing: [] as string[],
+    isDown: false,
+    topics: ['orders'],
+    asked: [] as object[],
+    isListed: true,
+  }
+  const warnings: string[] = []
   const offsets = { billing: 'orders', excluded: 'orders', unrelated: 'clicks' }
   const source = {
-    listGroups: async () => ({
-      groups: [
-        ...[...Object.keys(offsets), 'unread'].map(groupId => ({ groupId, protocolType: 'consumer', type: 'classic' })),
-        { groupId: 'queue', protocolType: 'share', type: 'share' },
-      ],
-    }),
+    listGroups: async () =>
+      !state.isListed
+        ? { groups: [], problem: new Error('a broker is down') }
+        : {
+            groups: [
+              ...[...Object.keys(offsets), 'unread'].map(groupId => ({
+                groupId,
+                protocolType: 'consumer',
+                type: 'classic',
+              })),
+              { groupId: 'queue', protocolType: 'share', type: 'share' },
+            ],
+          },
     groupOffsets: async () => ({
       offsets: new Map(Object.entries(offsets).map(([group, topic]) => [group, [{ topic }]])),
       failures: new Map([['unread', new Error('the coordinator is loading')]]),
@@ -35,6 +50,7 @@ function fixture() {
   const check = new WayBackWrites({
     clock: { monotonicMs: () => state.nowMs },
     destination: { missingPermissions },
+    logger: { warn: (message: string) => warnings.push(message) },
   } as never)
   const run = async (change: Partial<typeof state>) => {
     Object.assign(state, change)
@@ -44,7 +60,7 @@ function fixture() {
       .map(({ message }) => message)
       .join()
   }
-  return { state, run }
+  return { state, run, warnings }
 }
 
 test('only the selected groups with offsets in a mirror are checked', async () => {
@@ -65,4 +81,17 @@ test('the error ends when the cluster is no longer the primary', async () => {
   const { run } = fixture()
   match(await run({ missing: ['READ is missing'] }), /READ is missing/)
   deepEqual(await run({ topics: [] }), '')
+})
+
+test('groups that cannot be listed are still checked', async () => {
+  const { state, run } = fixture()
+  await run({})
+  await run({ nowMs: 30_000, isListed: false })
+  deepEqual(state.asked[1], { topics: ['orders'], groupIds: ['billing', 'queue'] })
+})
+
+test('a check that keeps failing is logged once', async () => {
+  const { run, warnings } = fixture()
+  for (const nowMs of [0, 5000, 10_000]) await run({ nowMs, isDown: true })
+  deepEqual(warnings, ['the permissions for a switchover or a failback cannot be checked'])
 })

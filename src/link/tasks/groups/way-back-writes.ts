@@ -3,6 +3,7 @@
  * failback, they use none of these permissions, so nothing else would notice a revocation.
  */
 import { abortable } from '../../../core/async/abort.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
@@ -13,7 +14,7 @@ import type { EngineParts } from '../engine-parts.ts'
 import { reversibleTopics } from '../way-back-check.ts'
 import { groupKinds } from './group-kinds.ts'
 
-type Parts = Pick<EngineParts, 'destination' | 'clock'>
+type Parts = Pick<EngineParts, 'destination' | 'clock' | 'logger'>
 
 interface Half {
   readonly source: SourceCluster
@@ -30,6 +31,7 @@ export class WayBackWrites {
   #dueMs = Number.NEGATIVE_INFINITY
   #missing: readonly string[] = []
   #groups: readonly string[] = []
+  #isFailing = false
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -39,8 +41,7 @@ export class WayBackWrites {
   async errors(half: Half, ofPeer: readonly MirrorStatus[], signal: AbortSignal): Promise<TaskError[]> {
     const topics = reversibleTopics(ofPeer)
     if (topics.length === 0) [this.#dueMs, this.#missing] = [Number.NEGATIVE_INFINITY, []]
-    // A cluster that does not respond has its own health reason. The last result holds meanwhile.
-    else if (this.#parts.clock.monotonicMs() >= this.#dueMs) await this.#check(half, topics, signal).catch(() => {})
+    else if (this.#parts.clock.monotonicMs() >= this.#dueMs) await this.#check(half, topics, signal)
     return this.#missing.map(cause => ({
       code: 'AUTHORIZATION_ERROR',
       message: `the primary could not become the standby in a switchover or a failback. At the primary, ${cause}`,
@@ -48,7 +49,7 @@ export class WayBackWrites {
   }
 
   async #check(half: Half, topics: readonly string[], signal: AbortSignal): Promise<void> {
-    const { destination, clock } = this.#parts
+    const { destination, clock, logger } = this.#parts
     if (!destination.missingPermissions) return
     let periodMs = 0
     try {
@@ -56,6 +57,12 @@ export class WayBackWrites {
       const groupIds = this.#groups.map(groupId => groupPrefixOf(half.configs) + groupId)
       this.#missing = await abortable(destination.missingPermissions({ topics, groupIds }), signal)
       if (this.#missing.length === 0) periodMs = PERIOD_MS
+      this.#isFailing = false
+    } catch (error) {
+      // A cluster that does not respond has its own health reason. The last result holds meanwhile.
+      if (!this.#isFailing && !signal.aborted)
+        logger.warn('the permissions for a switchover or a failback cannot be checked', { error: messageOf(error) })
+      this.#isFailing = true
     } finally {
       const loadMs = (topics.length + this.#groups.length) * PERIOD_MS_PER_NAME
       this.#dueMs = clock.monotonicMs() + Math.max(loadMs, periodMs)
@@ -71,12 +78,12 @@ async function syncedGroupsOf(
 ): Promise<string[]> {
   if (!configs.must('consumer.offset.sync.enable')) return []
   const filters = groupFiltersOf(configs)
-  const { groups } = await source.listGroups(signal)
+  const { groups, problem } = await source.listGroups(signal)
   const selected = groups.filter(({ groupId }) => isSelectedFor(filters, groupId, 'LOCAL_MIRROR'))
   const ofKinds = groupKinds.map(async kind => {
     const groupIds = selected.filter(group => kind.keeps(group)).map(({ groupId }) => groupId)
     const found = groupIds.length > 0 ? await kind.atSource(source, groupIds, signal) : undefined
     return groupIds.filter(id => found?.offsets.get(id)?.some(({ topic }) => topics.has(topic)) ?? before.has(id))
   })
-  return (await Promise.all(ofKinds)).flat()
+  return [...new Set([...(await Promise.all(ofKinds)).flat(), ...(problem ? before : [])])]
 }

@@ -27,6 +27,8 @@ export interface ClusterFacts {
   readonly scramUsers: ReadonlySet<string>
   /** False if the principal is known to lack Alter on the cluster. */
   readonly mayAlterAcls: boolean
+  /** False if the principal is known to lack Create on the cluster. It then needs Create on each topic. */
+  readonly mayCreateTopics: boolean
   /** False if the cluster is known to refuse the principal's WriteTxnMarkers. */
   readonly mayWriteMarkers: boolean
 }
@@ -59,11 +61,12 @@ export async function readClusterFacts({ client, clock, referenceTopic }: Cluste
 
 export async function readClusterPermissions(
   to: Connection,
-): Promise<Pick<ClusterFacts, 'mayAlterAcls' | 'mayWriteMarkers'>> {
+): Promise<Pick<ClusterFacts, 'mayAlterAcls' | 'mayCreateTopics' | 'mayWriteMarkers'>> {
   const operations = await clusterOperations(to)
   const may = (operation: number): boolean => operations === undefined || (operations & (1 << operation)) !== 0
   return {
     mayAlterAcls: may(AclOperation.ALTER),
+    mayCreateTopics: may(AclOperation.CREATE),
     mayWriteMarkers:
       supports(to, WriteTxnMarkersApi.key) && [AclOperation.ALTER, AclOperation.CLUSTER_ACTION].some(may),
   }

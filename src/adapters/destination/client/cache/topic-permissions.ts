@@ -17,7 +17,7 @@ export function deniedOperations(topic: DescribedTopic, operations: readonly Acl
   return operations.filter(operation => (allowed & (1 << AclOperation[operation])) === 0)
 }
 
-/** Resolves to a sentence with the remedy for each permission that is known to be missing. Never rejects. */
+/** Resolves to a sentence with the remedy for each missing permission. Rejects if no broker responds. */
 export type TopicPermissions = (name: string, operations: readonly AclOperationName[]) => Promise<string[]>
 
 /** Concurrent calls share a request. */
@@ -30,10 +30,7 @@ export function topicPermissions(client: KafkaClient): TopicPermissions {
     return names.map(name => byName.get(name))
   })
   return async (name, operations) => {
-    const denied = await described.call(name).then(
-      topic => deniedOperations(topic, operations),
-      () => [],
-    )
+    const denied = deniedOperations(await described.call(name), operations)
     return denied.map(operation => missingPermission({ operation, resource: 'TOPIC', name }))
   }
 }

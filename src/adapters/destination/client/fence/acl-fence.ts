@@ -3,7 +3,7 @@
  * after that DENY, so it takes effect at the release, even if the source is lost by then.
  */
 
-import { aclKey } from '../../../../broker/metadata/acl.ts'
+import { AclPermission, aclKey, WILDCARD } from '../../../../broker/metadata/acl.ts'
 import { Batcher } from '../../../../core/async/batcher.ts'
 import type { Clock } from '../../../../core/async/clock.ts'
 import { SerialQueue } from '../../../../core/async/serial-queue.ts'
@@ -170,6 +170,15 @@ export class AclFence {
     )
   }
 
+  /** The DENY entries for all hosts that apply to the nodes, unless they are super users. */
+  deniesOfNodes(): AclBinding[] {
+    const own = this.#ownPrincipals()
+    return this.#acls
+      .all()
+      .filter(({ permissionType, host }) => permissionType === AclPermission.DENY && host === WILDCARD)
+      .filter(({ principal }) => principal === EVERYONE || own.has(principal))
+  }
+
   /** Removes what the nodes have granted themselves for mirrors that have ended. */
   withdraw(isMirror: (topic: string) => boolean): Promise<void> {
     this.#withdrawal ??= this.#queue.run(async () => {
@@ -180,8 +189,8 @@ export class AclFence {
   }
 
   /** Makes `weakness` and `grantsItself` current for a mirror that does not exist yet. */
-  async prepare(): Promise<void> {
-    if (this.#createsFence) await this.#queue.run(() => this.#defaults.learn({ ifOld: true }))
+  async prepare({ ifOld } = { ifOld: true }): Promise<void> {
+    if (this.#createsFence) await this.#queue.run(() => this.#defaults.learn({ ifOld }))
   }
 
   /** True if the nodes create the ACLs that they lack on a mirror. */

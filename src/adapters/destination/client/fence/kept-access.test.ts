@@ -2,10 +2,11 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { AclPattern, ALL_OPERATIONS } from '../../../../broker/metadata/acl.ts'
+import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../../../broker/metadata/acl.ts'
 import { type AclAction, AclOperation, AclResource } from '../../../../broker/metadata/authorizer.ts'
 import { ZERO_UUID } from '../../../../core/uuid.ts'
 import { textsOf } from '../../../../core/vocabulary/warnings.ts'
+import { BrokerPool } from '../../../../kafka/client/pool/broker-pool.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { CreateAclsApi } from '../../../../kafka/protocol/messages/30-create-acls.ts'
 import type { AclBinding } from '../../../../link/ports/index.ts'
@@ -271,4 +272,43 @@ test('a primary that has never had a mirror finds out that it can grant itself a
   const missing = await destination.missingPermissions?.({ topics: ['orders'], groupIds: ['billing'] })
   match(String(missing), /^[^,]* lacks READ on the group billing[^,]*$/)
   deepEqual(new Set(bench.acls()), new Set(ofOperator))
+})
+
+const denyLink = (pattern: ReturnType<typeof on>, operation: number) => ({
+  ...allow(pattern, 'User:link', operation),
+  permissionType: AclPermission.DENY,
+})
+
+test('a primary cannot grant itself what a DENY forbids', async t => {
+  const { bench, destination } = await start(t)
+  const topicId = await createMirror(destination, 'orders')
+  await destination.createAcls([allow(on('GROUP', 'billing'), 'User:app', READ)])
+  await release(destination, topicId)
+  await withdraw(destination)
+  const denies = [denyLink(on('GROUP', 'billing'), READ), denyLink(on('TOPIC', 'orders'), AclOperation.DELETE)]
+  await bench.node.controller.acls.createAcls(denies)
+  await destination.refreshAcls()
+  const missing = await destination.missingPermissions?.({ topics: ['orders'], groupIds: ['billing'] })
+  deepEqual(
+    missing?.map(text => /lacks ([^;]*);/.exec(text)?.[1]),
+    ['DELETE on the topic orders', 'READ on the group billing'],
+  )
+})
+
+test('a primary whose cluster refuses the probe does not repeat it with each check', async t => {
+  const { bench, destination } = await start(t)
+  const { acls } = bench.node.controller
+  await acls.createAcls([allow(on('TOPIC', 'orders'), 'User:app', READ)])
+  await destination.refreshAcls()
+  const refusal = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'no' }
+  const creations = t.mock.method(acls, 'createAcls', async (entries: readonly unknown[]) => entries.map(() => refusal))
+  for (let checks = 0; checks < 3; checks++)
+    match(String(await destination.missingPermissions?.({ topics: ['orders'], groupIds: [] })), /lacks READ/)
+  equal(creations.mock.callCount(), 1)
+})
+
+test("a primary's permissions are unknown while no broker responds", async t => {
+  const { destination } = await start(t, { allowsIfNoAcl: false })
+  t.mock.method(BrokerPool.prototype, 'sendToAny', () => Promise.reject(new Error('timed out')))
+  await rejects(async () => destination.missingPermissions?.({ topics: ['orders'], groupIds: [] }), /timed out/)
 })
