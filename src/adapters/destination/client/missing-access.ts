@@ -48,8 +48,8 @@ export async function missingAsStandby(
   const find = async (): Promise<string[]> => (await Promise.all(topics.map(ofTopic))).flat()
   let ofTopics = await find()
   if (ofTopics.length > 0) {
-    // The probe creates ACLs on the primary, so it runs only if access is missing, and only once.
-    await acls.prepare({ ifOld: false })
+    // The probe creates ACLs on the primary, so it runs only if access is missing, and not with each check.
+    await acls.prepare({ ifRefused: false })
     ofTopics = await find()
   }
   const groups = groupIds.filter(id => !acls.grantsItselfGroup(id) || isDenied(AclResource.GROUP, id, 'READ'))

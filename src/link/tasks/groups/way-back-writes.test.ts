@@ -60,7 +60,7 @@ function fixture() {
       .map(({ message }) => message)
       .join()
   }
-  return { state, run, warnings }
+  return { state, run, warnings, values }
 }
 
 test('only the selected groups with offsets in a mirror are checked', async () => {
@@ -83,11 +83,15 @@ test('the error ends when the cluster is no longer the primary', async () => {
   deepEqual(await run({ topics: [] }), '')
 })
 
-test('groups that cannot be listed are still checked', async () => {
-  const { state, run } = fixture()
+test('groups that cannot be listed are still checked, while the filters select them', async () => {
+  const { state, run, values } = fixture()
   await run({})
   await run({ nowMs: 30_000, isListed: false })
   deepEqual(state.asked[1], { topics: ['orders'], groupIds: ['billing', 'queue'] })
+  const groupFilters = [{ name: 'queue', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  values['consumer.offset.group.filters'] = JSON.stringify({ groupFilters })
+  await run({ nowMs: 60_000 })
+  deepEqual(state.asked[2], { topics: ['orders'], groupIds: ['queue'] })
 })
 
 test('a check that keeps failing is logged once', async () => {

@@ -85,5 +85,6 @@ async function syncedGroupsOf(
     const found = groupIds.length > 0 ? await kind.atSource(source, groupIds, signal) : undefined
     return groupIds.filter(id => found?.offsets.get(id)?.some(({ topic }) => topics.has(topic)) ?? before.has(id))
   })
-  return [...new Set([...(await Promise.all(ofKinds)).flat(), ...(problem ? before : [])])]
+  const unlisted = problem ? [...before].filter(groupId => isSelectedFor(filters, groupId, 'LOCAL_MIRROR')) : []
+  return [...new Set([...(await Promise.all(ofKinds)).flat(), ...unlisted])]
 }

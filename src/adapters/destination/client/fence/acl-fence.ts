@@ -189,8 +189,8 @@ export class AclFence {
   }
 
   /** Makes `weakness` and `grantsItself` current for a mirror that does not exist yet. */
-  async prepare({ ifOld } = { ifOld: true }): Promise<void> {
-    if (this.#createsFence) await this.#queue.run(() => this.#defaults.learn({ ifOld }))
+  async prepare({ ifRefused } = { ifRefused: true }): Promise<void> {
+    if (this.#createsFence) await this.#queue.run(() => this.#defaults.learn({ ifOld: true, ifRefused }))
   }
 
   /** True if the nodes create the ACLs that they lack on a mirror. */

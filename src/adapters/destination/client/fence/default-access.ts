@@ -89,14 +89,17 @@ export class DefaultAccess {
     return finding.kind === 'denied' ? undefined : finding.principal
   }
 
-  /** Probes once per process. With `ifOld`, it also repeats an old probe, since the brokers may have changed. */
-  async learn({ ifOld }: { readonly ifOld: boolean }): Promise<void> {
+  /**
+   * Probes once per process. With `ifOld`, it also repeats an old probe, since the brokers may have changed, and by
+   * default a refused one.
+   */
+  async learn({ ifOld, ifRefused = ifOld }: { readonly ifOld: boolean; readonly ifRefused?: boolean }): Promise<void> {
     const { clock, allowsIfNoAcl } = this.#options
-    if (
-      this.#probedAtMs !== undefined &&
-      !(ifOld && (this.#wasRefused || clock.monotonicMs() - this.#probedAtMs > VALID_MS))
-    )
-      return
+    const isDue =
+      this.#probedAtMs === undefined ||
+      (ifRefused && this.#wasRefused) ||
+      (ifOld && clock.monotonicMs() - this.#probedAtMs > VALID_MS)
+    if (!isDue) return
     this.#wasRefused = false
     const found = allowsIfNoAcl === false ? DENIED : await this.#probe()
     await this.#stored.put(KEY, found.kind === 'denied' ? undefined : found)

@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { AclPattern, AclPermission, ALL_OPERATIONS } from '../../../../broker/metadata/acl.ts'
 import { type AclAction, AclOperation, AclResource } from '../../../../broker/metadata/authorizer.ts'
+import { systemClock } from '../../../../core/async/clock.ts'
 import { ZERO_UUID } from '../../../../core/uuid.ts'
 import { textsOf } from '../../../../core/vocabulary/warnings.ts'
 import { BrokerPool } from '../../../../kafka/client/pool/broker-pool.ts'
@@ -295,8 +296,10 @@ test('a primary cannot grant itself what a DENY forbids', async t => {
   )
 })
 
-test('a primary whose cluster refuses the probe does not repeat it with each check', async t => {
-  const { bench, destination } = await start(t)
+test('a primary whose cluster refuses the probe repeats it after 10 minutes, and not with each check', async t => {
+  let passedMs = 0
+  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + passedMs }
+  const { bench, destination } = await start(t, { clock })
   const { acls } = bench.node.controller
   await acls.createAcls([allow(on('TOPIC', 'orders'), 'User:app', READ)])
   await destination.refreshAcls()
@@ -305,6 +308,9 @@ test('a primary whose cluster refuses the probe does not repeat it with each che
   for (let checks = 0; checks < 3; checks++)
     match(String(await destination.missingPermissions?.({ topics: ['orders'], groupIds: [] })), /lacks READ/)
   equal(creations.mock.callCount(), 1)
+  creations.mock.restore()
+  passedMs = 11 * 60_000
+  deepEqual(await destination.missingPermissions?.({ topics: ['orders'], groupIds: [] }), [])
 })
 
 test("a primary's permissions are unknown while no broker responds", async t => {
