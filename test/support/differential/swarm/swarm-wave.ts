@@ -58,6 +58,7 @@ export class SwarmWave {
     const running = this.runs.filter(run => run.isMirroring)
     await this.#setPaused(running, () => false)
     await this.#each(running, run => run.source.endTransactions('commit'))
+    await this.#failOverHeldUp(this.#existing.filter(run => run.stop === 'promote' && this.#isProgressTopic(run)))
     await this.#settle()
     await this.#verify(running.filter(({ findings }) => findings.size === 0))
     this.#log('stopping')
@@ -66,6 +67,7 @@ export class SwarmWave {
       run.history.ending === 'promote' && !run.findings.has('stuck') && mirrors.get(run)?.mirror_status !== 'FAILED'
     await this.#failOver(running.filter(run => !isPromoted(run)))
     await this.#promote(running.filter(isPromoted))
+    await this.#failOverHeldUp(running.filter(isPromoted))
     await this.#awaitMirrors(this.#existing, 'stop', ({ mirror_status }) => mirror_status === 'STOPPED')
     await this.#settle()
     await this.#each(this.#existing, run => readEvents(this.#site, run))
@@ -148,6 +150,8 @@ export class SwarmWave {
     await this.#setPaused(ending('promote'), () => false)
     await this.#each(ending('promote'), run => run.source.endTransactions('commit'))
     await this.#promote(ending('promote'))
+    // A paused or orphaned mirror holds the promote of a progress topic back, perhaps until the last round has ended.
+    await this.#failOverHeldUp(ending('promote').filter(run => !this.#isProgressTopic(run)))
     await this.#deleteSources(ending('-source'))
     await this.#each(ending('delete-mirror'), run => this.#deleteMirror(run))
     const isSourceDown = fault?.kind === 'power-loss' && fault.isSourceDown
@@ -293,8 +297,11 @@ export class SwarmWave {
   async #promote(runs: readonly MirrorRun[]): Promise<void> {
     for (const run of runs) run.stop = 'promote'
     await this.#failOver(await this.#alter('promote', runs))
+  }
+
+  /** A promote waits for the compaction of filler tombstones, which never reaches those in the active segment. */
+  async #failOverHeldUp(runs: readonly MirrorRun[]): Promise<void> {
     if (!this.#hasFillerTombstones) return
-    // A promote waits for the compaction of filler tombstones, which never reaches those in the active segment.
     const isHeldUp = (mirror?: MirrorData) => /can read filler tombstones below/.test(mirror?.reason ?? '')
     await this.#awaitMirrors(runs, 'stop', mirror => mirror.mirror_status === 'STOPPED' || isHeldUp(mirror))
     const mirrors = await this.#mirrors()
