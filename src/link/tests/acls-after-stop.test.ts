@@ -104,6 +104,20 @@ test('an entry that the source grants again right after the link has deleted it 
   assertAcls(fixture, [WRITER, ...ofRunning])
 })
 
+test("the link does not take its own deletion for a revocation if the entry was once an operator's", async t => {
+  const fixture = await mirroring([])
+  t.after(() => fixture.engine.stop())
+  for (const ofOperator of [ofRunning, []]) {
+    fixture.cluster.changeAcls(() => ofOperator.map(parse))
+    await syncFrom(fixture, ofRunning)
+  }
+  await fixture.engine.alterMirrors('west', 'failover', orders)
+  await syncFrom(fixture, [])
+  assertAcls(fixture, [])
+  await syncFrom(fixture, ofRunning)
+  assertAcls(fixture, ofRunning)
+})
+
 test('a new DENY is created only if it applies to no client of a stopped mirror, and grants are still synced', async () => {
   const fixture = await stopped([WRITER])
   const harmful = [

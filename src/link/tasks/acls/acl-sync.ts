@@ -444,11 +444,16 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))
-  for (const text of unshared.map(aclText)) if (!kept.has(text)) parts.lastRound.here.delete(text)
+  const deleted = unshared.filter(acl => !kept.has(aclText(acl)))
+  for (const acl of deleted) parts.lastRound.here.delete(aclText(acl))
+  // With that record, the link would take its own deletion for a revocation, and withhold the source's next grant.
+  await forgetCommon(
+    parts,
+    deleted.filter(acl => desired.isCommonAcl(linkId, acl)),
+  )
   await disown(
     parts,
     without(acls, mayReturn).filter(acl => !kept.has(aclText(acl))),
   )
-  const deleted = unshared.length - refused.length
-  if (deleted > 0) logger.info('deleting ACLs that were removed at the source', { deleted })
+  if (deleted.length > 0) logger.info('deleting ACLs that were removed at the source', { deleted: deleted.length })
 }
