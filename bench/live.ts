@@ -260,7 +260,7 @@ async function warmUp(site: LiveSite, copier: Copier, rate: number, compilingSha
   await site.load.setRate(rate)
   const sinceMs = warmingSinceMs.get(copier.pid) ?? performance.now()
   warmingSinceMs.set(copier.pid, sinceMs)
-  for (let [level, least] = [0, Number.POSITIVE_INFINITY]; level < 2 || performance.now() - sinceMs < UPTIME_MS_MIN; ) {
+  for (let [level, least] = [0, Number.POSITIVE_INFINITY]; level < 2 || performance.now() - sinceMs < UPTIME_MS_MIN;) {
     const compiledBefore = compilerSecondsOf(pids)
     const sample = await site.sample(copier, WARM_UP_SECONDS)
     const isCompiling = compilerSecondsOf(pids) - compiledBefore > compilingShareMax * WARM_UP_SECONDS

@@ -105,7 +105,7 @@ async function appendAsMirror(log: PartitionLog, batch: Buffer): Promise<number>
 
 async function readAll(log: PartitionLog): Promise<number> {
   let bytes = 0
-  for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+  for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
     const maxOffset = log.logEndOffset
     const result = await log.read({ offset, maxBytes: SLICE_BYTES, maxOffset, minOneBatch: true })
     if (result.kind !== 'batches') throw new Error(`offset ${offset} cannot be read`)

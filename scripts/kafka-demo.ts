@@ -1,5 +1,5 @@
 /**
- * `npm start -- --join` and `--client`: the demos with Apache Kafka as the destination. They need Java 17 and Maven.
+ * `npm start -- --join` and `--client`: the demos with Apache Kafka as the destination. They need Java 25 and Maven.
  */
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -17,7 +17,7 @@ const usage =
   '  --records <count>  number of records (default: 200000)\n' +
   '  --client --once  mirror a transactional and a compacted topic in client mode, promote, compare and exit'
 const WITHOUT_JAVA =
-  'The demo with Apache Kafka needs Java 17 or newer (java and javac) and Maven (mvn) on the PATH, ' +
+  'The demo with Apache Kafka needs Java 25 or newer (java and javac) and Maven 3.10 (mvn) on the PATH, ' +
   'which fetches Apache Kafka 4.4.0.'
 const RECORDS_DEFAULT = '200000'
 const RECORDS_MAX = 10_000_000

@@ -45,7 +45,7 @@ async function* pagesOf(
   topic: string,
   { partition, fromOffset, end }: { partition: number; fromOffset: number; end: number },
 ): AsyncGenerator<RawRecord[], undefined> {
-  for (let offset = fromOffset; offset < end; ) {
+  for (let offset = fromOffset; offset < end;) {
     const [fetched] = await client.fetch(topic, [...new Array<undefined>(partition), offset])
     ok(fetched, `${topic}-${partition} has nothing at offset ${offset}`)
     const page: RawRecord[] = []

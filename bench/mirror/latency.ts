@@ -103,7 +103,7 @@ async function producePaced(producer: ClusterClient, plan: LatencyPlan): Promise
   const beganMs = performance.now()
   const total = (seconds + UNCOUNTED_SECONDS) * recordsPerSecond
   const acknowledged: Promise<void>[] = []
-  for (let sent = 0; sent < total; ) {
+  for (let sent = 0; sent < total;) {
     const due = Math.min(total, Math.floor(((performance.now() - beganMs) * recordsPerSecond) / 1000))
     for (; sent < due; sent++) {
       const records = stampedBatch(sent >= UNCOUNTED_SECONDS * recordsPerSecond)

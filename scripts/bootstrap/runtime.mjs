@@ -1,4 +1,4 @@
-// Provides Node 24 on a machine with Node 20 or 22, for a clone's bootstrap and for the installed command.
+// Provides Node 26 on a machine with Node 20 or newer, for a clone's bootstrap and for the installed command.
 // Plain JavaScript, because it runs on the machine's own Node.
 
 import { spawn, spawnSync } from 'node:child_process'
@@ -28,7 +28,7 @@ const OUTER_NPM = /^npm_(package_|lifecycle_|config_(?!(registry|userconfig|cach
  */
 export function provideNode(caches) {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major > 24 || (major === 24 && minor >= 12)) return process.execPath
+  if (major > 26 || (major === 26 && minor >= 10)) return process.execPath
   const isLinux = process.platform === 'linux' && process.arch === 'x64'
   const kind = isLinux ? 'linux-x64' : 'other'
   const source = fileURLToPath(new URL(kind, import.meta.url))
@@ -40,7 +40,7 @@ export function provideNode(caches) {
   try {
     const cache = caches.find(isWritable)
     if (!cache) throw new Error(`cannot write to ${caches.join(' or ')}`)
-    say(`fetching Node 24 into ${cache} (this machine has ${process.versions.node}) ...`)
+    say(`fetching Node 26 into ${cache} (this machine has ${process.versions.node}) ...`)
     const partial = join(cache, `${folder}.${process.pid}`)
     try {
       cpSync(source, partial, { recursive: true })
@@ -58,8 +58,8 @@ export function provideNode(caches) {
   } catch (error) {
     absent.forEach(removeIfEmpty)
     throw new Error(
-      `lockstep needs Node 24.12 or newer, this is ${process.versions.node}, and the download failed: ${error.message}. ` +
-        'Install Node 24, or run lockstep once with access to the npm registry.',
+      `lockstep needs Node 26.10 or newer, this is ${process.versions.node}, and the download failed: ${error.message}. ` +
+        'Install Node 26, or run lockstep once with access to the npm registry.',
     )
   }
 }

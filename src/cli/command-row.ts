@@ -6,14 +6,7 @@ import type { CommandContext } from './context.ts'
 
 /** What may stand at a place: names that the node knows, or fixed words. */
 export type Completion =
-  | 'links'
-  | 'mirrors'
-  | 'source-topics'
-  | 'topics'
-  | 'tasks'
-  | 'groups'
-  | 'files'
-  | readonly string[]
+  'links' | 'mirrors' | 'source-topics' | 'topics' | 'tasks' | 'groups' | 'files' | readonly string[]
 
 export interface OptionRow {
   /** As commander writes them: `--link <name>`; in brackets what may be left out, and then is given with `=`. */

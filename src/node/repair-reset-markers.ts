@@ -68,7 +68,7 @@ async function findRepairs(segment: string): Promise<Repair[]> {
 
 async function* affectedBatches(file: FileHandle): AsyncGenerator<{ position: number; sizeBytes: number }> {
   const buffer = Buffer.alloc(READ_BYTES)
-  for (let start = 0; ; ) {
+  for (let start = 0; ;) {
     const { bytesRead } = await file.read(buffer, 0, READ_BYTES, start)
     if (bytesRead < HEADER_BYTES) return
     let next = 0

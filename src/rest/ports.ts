@@ -14,14 +14,7 @@ export interface Principal {
 
 export type ResourceType = 'cluster' | 'topic' | 'group'
 export type Operation =
-  | 'describe'
-  | 'alter'
-  | 'create'
-  | 'delete'
-  | 'read'
-  | 'write'
-  | 'describe_configs'
-  | 'alter_configs'
+  'describe' | 'alter' | 'create' | 'delete' | 'read' | 'write' | 'describe_configs' | 'alter_configs'
 
 /** One permission that a request needs. */
 export interface Need {

@@ -99,7 +99,7 @@ test('the container file is made of known instructions and starts the server on 
   const command = JSON.parse(valueIn('CMD')) as string[]
   deepStrictEqual(JSON.parse(valueIn('ENTRYPOINT')), ['lockstep'])
   strictEqual(serverArguments(command).config, '/etc/lockstep/server.properties')
-  match(valueIn('FROM'), /^node:24-/)
+  match(valueIn('FROM'), /^node:26-/)
   // A pattern would also match the tarballs that npm pack has left in the clone for other versions.
   strictEqual(valueIn('COPY'), `lockstep-${version}.tgz /tmp/lockstep.tgz`)
   const settings = settingsOf(contentOf('server.properties'))

@@ -20,16 +20,21 @@ function runs(command: string, args: readonly string[], wanted = (_printed: stri
   return response
 }
 
-const isJava17 = (printed: string) => Number(/(?:version "|javac )(\d+)/.exec(printed)?.[1] ?? 0) >= 17
+/** Checks the version that a tool prints after `label`. */
+const isAtLeast = (label: string, oldest: string) => (printed: string) =>
+  (new RegExp(`${label}\\W?([\\d.]+)`).exec(printed)?.[1] ?? '').localeCompare(oldest, 'en', { numeric: true }) >= 0
 
-/** Java 17+ with its compiler, and Maven: needed for every suite against real Kafka. */
+/** Java 25 with its compiler, and Maven 3.10: needed for every suite against real Kafka. */
 export const hasJava = (): boolean =>
-  runs('java', ['-version'], isJava17) && runs('javac', ['-version'], isJava17) && runs('mvn', ['-v'])
+  runs('java', ['-version'], isAtLeast('version ', '25')) &&
+  runs('javac', ['-version'], isAtLeast('javac', '25')) &&
+  runs('mvn', ['-v'], isAtLeast('Maven', '3.10'))
 
 export const hasKcat = (): boolean => runs('kcat', ['-V'])
 
-/** Python 3 with its venv module: confluent-kafka is installed into a folder of its own. */
-export const hasPython = (): boolean => runs('python3', ['-c', 'import venv, ensurepip'])
+/** Python 3.15 with its venv module: confluent-kafka is installed into a folder of its own. */
+export const hasPython = (): boolean =>
+  runs('python3', ['-c', 'import sys, venv, ensurepip; assert sys.version_info >= (3, 15)'])
 
 /** Prometheus's own tool, in Debian's package prometheus. */
 const hasPromtool = (): boolean => runs('promtool', ['--version'])
@@ -52,20 +57,20 @@ export const postgresCommand = (name: string): string =>
 const tools = {
   java: {
     has: hasJava,
-    what: 'the suites against real Apache Kafka: Java 17 (java, javac) and Maven (mvn) are not on the PATH',
+    what: 'the suites against real Apache Kafka: Java 25 (java, javac) and Maven 3.10 (mvn) are not on the PATH',
   },
   kcat: { has: hasKcat, what: 'reading and writing with kcat: kcat is not on the PATH' },
   python: {
     has: hasPython,
-    what: 'reading and writing with confluent-kafka: python3 with the modules venv and ensurepip is not on the PATH',
+    what: 'reading and writing with confluent-kafka: python3 (3.15) with the modules venv and ensurepip is not on the PATH',
   },
   kerberos: {
     has: () => runs('sh', ['-c', 'command -v krb5kdc && command -v kadmin.local && command -v kinit']),
     what: 'links with Kerberos: krb5kdc, kadmin.local and kinit of MIT Kerberos are not on the PATH',
   },
   go: {
-    has: () => runs('go', ['version'], printed => Number(/go1\.(\d+)/.exec(printed)?.[1]) >= 21),
-    what: "Sarama's admin calls, and franz-go's reader and schema registry: Go 1.21 or newer is not on the PATH",
+    has: () => runs('go', ['version'], isAtLeast('go', '1.27')),
+    what: "Sarama's admin calls, and franz-go's reader and schema registry: Go 1.27 or newer is not on the PATH",
   },
   namespaces: {
     has: () => runs('unshare', ['--net', '--mount', 'sh', '-c', 'ip link add type veth && nft list ruleset']),

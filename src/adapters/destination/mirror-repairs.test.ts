@@ -50,7 +50,7 @@ async function mirroring(configs: Record<string, string>) {
     const { log } = node.partition('orders', partition)
     const found: string[] = []
     // A read ends with its segment.
-    for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+    for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
       const read = await log.read({ offset, maxBytes: 1 << 20, maxOffset: log.logEndOffset, minOneBatch: true })
       ok(read.kind === 'batches')
       const batches = [...batchesIn(read.records)]

@@ -167,7 +167,7 @@ export class RegistryClient {
    * adds nothing or exceeds the limit.
    */
   async #readPages(path: string, limit: number, add: (item: unknown) => number): Promise<void> {
-    for (let offset = 0, count = 0; ; ) {
+    for (let offset = 0, count = 0; ;) {
       const page = await this.#http.request('GET', `${path}&offset=${offset}&limit=${limit}`)
       if (!Array.isArray(page)) throw this.#invalid('list')
       const before = count

@@ -111,7 +111,7 @@ async function importVersions(
   isCopied: (reference: VersionName) => boolean,
   { isReleased }: SubjectSelection,
 ): Promise<void> {
-  for (let hasAdvanced = true; hasAdvanced; ) {
+  for (let hasAdvanced = true; hasAdvanced;) {
     hasAdvanced = false
     await forEach(copies, async copy => {
       // A version that fails does not hold back later ones, which records may need.

@@ -60,7 +60,7 @@ for (const takesTurns of [false, true])
     const range = { maxBytes: takesTurns ? 8_000_000 : 500_000, takesTurns, isolation: 'read_committed' } as const
     const scan = async (partition: number): Promise<number[]> => {
       const offsets: number[] = []
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const batches = await source.readBatches('orders', partition, { ...range, offset })
         if (batches.length === 0) return offsets
         offsets.push(...offsetsOf(batches))

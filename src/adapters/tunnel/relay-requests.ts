@@ -52,7 +52,7 @@ async function* framesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> 
   const frameBytesMax = TUNNEL_MESSAGE_BYTES_MAX
   const assembler = new FrameAssembler({ frameBytesMax, mayAlias: true, allocateAtOnceBytesMax: PIECE_BYTES })
   for await (const chunk of chunks)
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       at = assembler.push(chunk, at)
       const frame = assembler.take()
       if (frame) yield frame

@@ -48,7 +48,7 @@ async function filled(fs: MemoryFileSystem, random: Random) {
 
 async function batchesOf(log: PartitionLog): Promise<Buffer> {
   const parts: Buffer[] = []
-  for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+  for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
     const read = await log.read({ offset, maxBytes: 4000, maxOffset: log.logEndOffset, minOneBatch: true })
     ok(read.kind === 'batches')
     if (read.records.length === 0) break

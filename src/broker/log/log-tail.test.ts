@@ -37,7 +37,7 @@ async function filled(fs = new MemoryFileSystem()) {
 
 async function localBatches(log: PartitionLog): Promise<{ baseOffset: number; crc: number; leaderEpoch: number }[]> {
   const found = []
-  for (let offset = log.tail.startOffset; ; ) {
+  for (let offset = log.tail.startOffset; ;) {
     const read = await log.read({ offset, maxBytes: 4000, maxOffset: log.logEndOffset, minOneBatch: true })
     ok(read.kind === 'batches')
     if (read.records.length === 0) return found

@@ -71,8 +71,7 @@ function withoutListenerPrefix(name: string): string {
 export const brokerConfig = (name: string): BrokerConfig | undefined => catalog.get(withoutListenerPrefix(name))
 
 export type PropertyVerdict =
-  | { readonly kind: 'applied' | 'accepted' }
-  | { readonly kind: 'unknown'; readonly nearest: string | undefined }
+  { readonly kind: 'applied' | 'accepted' } | { readonly kind: 'unknown'; readonly nearest: string | undefined }
 
 /**
  * What to do with a name found in a server properties file. `own` = names of Lockstep's own properties, candidates for

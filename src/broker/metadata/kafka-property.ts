@@ -13,15 +13,7 @@ import {
 } from '../../core/config-rows.ts'
 
 export type KafkaPropertyType =
-  | 'boolean'
-  | 'string'
-  | 'int'
-  | 'short'
-  | 'long'
-  | 'double'
-  | 'list'
-  | 'class'
-  | 'password'
+  'boolean' | 'string' | 'int' | 'short' | 'long' | 'double' | 'list' | 'class' | 'password'
 
 export interface KafkaProperty {
   readonly type: KafkaPropertyType

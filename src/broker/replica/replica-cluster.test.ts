@@ -22,7 +22,7 @@ const BROKERS = [1, 2, 3]
 /** Base offset, epoch and CRC of every batch below `end`. */
 async function contentsOf(replica: Replica, end: number): Promise<string[]> {
   const lines: string[] = []
-  for (let offset = replica.log.logStartOffset; offset < end; ) {
+  for (let offset = replica.log.logStartOffset; offset < end;) {
     const found = await replica.log.read({ offset, maxBytes: 1 << 20, maxOffset: end, minOneBatch: true })
     ok(found.kind === 'batches')
     if (found.records.length === 0) break

@@ -16,14 +16,7 @@ export interface Setting extends Place {
 }
 
 export type UnusedReason =
-  | 'runtime'
-  | 'target'
-  | 'otherFlow'
-  | 'overridden'
-  | 'repeated'
-  | 'ineffective'
-  | 'foreign'
-  | 'unknown'
+  'runtime' | 'target' | 'otherFlow' | 'overridden' | 'repeated' | 'ineffective' | 'foreign' | 'unknown'
 
 /** The config that MirrorMaker passes to one connector. */
 export type Connector = ReadonlyMap<string, Setting>

@@ -198,7 +198,7 @@ export class BrokerChannel {
         if (frame) this.#onFrame(frame)
         return
       }
-      for (let at = 0; at < length && this.#open; ) {
+      for (let at = 0; at < length && this.#open;) {
         at = this.#assembler.push(bytes, at, length)
         const frame = this.#assembler.take()
         if (frame) this.#onFrame(frame)

@@ -9,15 +9,7 @@
  * passes.
  */
 export type ConnectionErrorKind =
-  | 'dns'
-  | 'tcp'
-  | 'tls'
-  | 'login'
-  | 'timeout'
-  | 'closed'
-  | 'protocol'
-  | 'unsupported-version'
-  | 'retriable'
+  'dns' | 'tcp' | 'tls' | 'login' | 'timeout' | 'closed' | 'protocol' | 'unsupported-version' | 'retriable'
 
 export class ConnectionError extends Error {
   readonly kind: ConnectionErrorKind

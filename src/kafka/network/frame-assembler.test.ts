@@ -16,7 +16,7 @@ function assemble(pieces: readonly Buffer[], options: { mayAlias: boolean; alloc
   const frames: Buffer[] = []
   for (const original of pieces) {
     const piece = Buffer.from(original)
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       at = assembler.push(piece, at)
       const frame = assembler.take()
       if (frame) frames.push(frame)

@@ -212,7 +212,7 @@ function* pieces(chunks: readonly Buffer[]): Generator<Buffer[]> {
   let piece: Buffer[] = []
   let room = PIECE_BYTES
   for (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const part = chunk.subarray(at, at + room)
       piece.push(part)
       at += part.length

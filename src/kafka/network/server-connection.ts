@@ -121,7 +121,7 @@ export class ServerConnection implements ClientContext {
     this.closed = new Promise(resolve => socket.once('close', () => resolve(this.#onClose())))
     socket.setNoDelay(true)
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
-    socket.on('data', chunk => this.#onData(chunk))
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     socket.on('end', () => this.#onEnd())
     socket.on('error', error => this.#logger.debug('connection failed', { error: error.message }))
   }

@@ -14,7 +14,7 @@ export function parsedJson(text: string): unknown {
 /** JSON.parse omits the position of some errors, so this searches for the longest prefix that is merely incomplete. */
 function syntaxProblem(text: string): string {
   let at = 0
-  for (let end = text.length; at < end; ) {
+  for (let end = text.length; at < end;) {
     const middle = Math.ceil((at + end) / 2)
     if (isJsonPrefix(text.slice(0, middle))) at = middle
     else end = middle - 1

@@ -228,7 +228,7 @@ export class CutFinder {
     const mayPrecede = (last: Transaction): boolean => last.parts.every(({ marker }) => marker < Infinity)
     if (this.#isBoundLate && this.#lastTransactions().some(mayPrecede)) return { kind: 'incomplete' }
     // The cut must not grow over further offsets, which could rely on further transactions without end.
-    for (let before = 0; before !== awaited.size; ) {
+    for (let before = 0; before !== awaited.size;) {
       before = awaited.size
       for (const each of awaited) if (predecessorsOf(each).next().done && awaited.delete(each)) this.#choose(each)
       this.#forgetBelowCut()
@@ -267,7 +267,7 @@ export class CutFinder {
   }
 
   #grow(): void {
-    for (let hasGrown = true; hasGrown; ) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
+    for (let hasGrown = true; hasGrown;) hasGrown = this.#logs.filter(log => this.#chooseIn(log)).length > 0
   }
 
   #lastTransactions(): Transaction[] {

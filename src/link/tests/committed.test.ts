@@ -41,7 +41,7 @@ const abortOf = (firstOffset: number, markerOffset: number) => ({
 function produce(log: FakePartition, fails: (offset: number) => boolean): MirrorLog['append'] {
   return async (batches, { expectedEndOffset: fromOffset, nextOffset }) => {
     for (const write of planWrites(batches, { fromOffset, nextOffset, batchBytesMax: 300 }))
-      for (const end = log.logEndOffset + write.count; log.logEndOffset < end; ) {
+      for (const end = log.logEndOffset + write.count; log.logEndOffset < end;) {
         if (fails(log.logEndOffset)) return { kind: 'retry', reason: 'no leader' }
         const producer = { producerId: 90n, producerEpoch: 0, sequence: 0 }
         const bytes = write.kind === 'gap' ? marker(0) : stampBatch(write.bytes, producer)

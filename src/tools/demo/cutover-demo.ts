@@ -98,7 +98,7 @@ class CutoverPlay {
   /** Prints the traffic once it is known, and no record has reached west directly for `quietMs`. */
   async #showTraffic(quietMs: number): Promise<void> {
     const { clock, signal, io } = this.#stage
-    for (const deadlineMs = clock.monotonicMs() + WAIT_MS_MAX; clock.monotonicMs() < deadlineMs; ) {
+    for (const deadlineMs = clock.monotonicMs() + WAIT_MS_MAX; clock.monotonicMs() < deadlineMs;) {
       signal.throwIfAborted()
       const { produce_traffic: traffic } = await this.#east.admin.describeMirror(LINK, TOPIC)
       if (traffic?.forwarded_records_per_second && (traffic.direct_quiet_ms ?? -1) >= quietMs)

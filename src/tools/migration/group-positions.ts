@@ -112,7 +112,7 @@ export async function firstSharedOffset({ source, target }: Copy): Promise<numbe
 /** At most `count` records from `offset` on, and below `end`. */
 async function recordsFrom(log: PartitionLog, offset: number, count: number, end = log.end): Promise<SeenRecord[]> {
   const found: SeenRecord[] = []
-  for (let from = offset; from < end && found.length < count; ) {
+  for (let from = offset; from < end && found.length < count;) {
     const records = await log.read(from)
     for (const record of records) if (record.offset < end) found.push(record)
     from = (records.at(-1)?.offset ?? end) + 1
@@ -144,7 +144,7 @@ async function matchesIn(
   const times = wanted.map(({ timestamp }) => timestamp).sort((a, b) => Number(a - b))
   const [earliest, latest = 0n] = [times[0], times.at(-1)]
   let offset = earliest === undefined ? log.end : earliest < 0n ? log.start : await log.search(earliest)
-  for (let later = 0; offset < log.end && later < OUT_OF_ORDER_MAX; ) {
+  for (let later = 0; offset < log.end && later < OUT_OF_ORDER_MAX;) {
     const records = await log.read(offset)
     for (const record of records) {
       const key = keyOf(record)

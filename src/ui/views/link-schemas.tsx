@@ -43,7 +43,7 @@ const COLUMNS: readonly GridColumn<LinkSubjectData>[] = [
 
 async function loadSubjects(link: string, signal: AbortSignal): Promise<LinkSubjectData[]> {
   const rows: LinkSubjectData[] = []
-  for (let token: string | null = ''; token !== null; ) {
+  for (let token: string | null = ''; token !== null;) {
     const path: string = `${linkPath(link, 'subjects')}?page_token=${encodeURIComponent(token)}`
     const page = await call<LinkSubjectDataList>('GET', path, { signal })
     rows.push(...page.data)

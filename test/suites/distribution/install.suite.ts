@@ -1,4 +1,4 @@
-/** The usual npm commands, without any option, install a working `lockstep` on a machine with Node 20 or 22. */
+/** The usual npm commands, without any option, install a working `lockstep` on a machine with an older Node. */
 
 import { equal, match } from 'node:assert/strict'
 import { exec } from 'node:child_process'
@@ -55,8 +55,8 @@ async function mirrorsAndServesWebUi({ cwd, env, sh }: Awaited<ReturnType<typeof
   match(node.output(), /"msg":"stopped"/)
 }
 
-test('npm pack in a fresh clone, then npm install, on Node 22', { skip }, async () => {
-  const user = await machine(22)
+test('npm pack in a fresh clone, then npm install, on Node 24', { skip }, async () => {
+  const user = await machine(24)
   await user.sh(`git clone --quiet '${repositoryRoot}' ../clone && cd ../clone && npm pack`)
   await user.sh('npm install ../clone/lockstep-*.tgz && rm -rf ../clone')
   await mirrorsAndServesWebUi(user)

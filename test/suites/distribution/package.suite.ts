@@ -79,15 +79,15 @@ test('its binary tells its version with the commit, and the same commands as the
   equal((await lockstep(['--help'])).stdout, ofSources('--help'))
 })
 
-test('an older Node that cannot download Node 24 reports the cause and the remedy', async () => {
-  const older = "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.11.1' } })"
+test('an older Node that cannot download Node 26 reports the cause and the remedy', async () => {
+  const older = "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '26.9.0' } })"
   const { status, stderr } = await runTool(
     process.execPath,
     ['--import', `data:text/javascript,${encodeURIComponent(older)}`, join(unpacked, 'dist/bin/lockstep.js'), 'top'],
     { env: { ...env, PATH: folder } },
   )
   equal(status, 1)
-  match(stderr, /^Error: lockstep needs Node 24\.12 or newer, this is 24\.11\.1, .*cannot run npm.*Install Node 24/m)
+  match(stderr, /^Error: lockstep needs Node 26\.10 or newer, this is 26\.9\.0, .*cannot run npm.*Install Node 26/m)
   ok(!readdirSync(unpacked).includes('.cache'), 'a failed download leaves nothing in the package')
 })
 

@@ -15,7 +15,7 @@ import { eventually } from '../../support/eventually.ts'
 import { OPEN_AUTHORIZER, startUiFixture, type UiFixture } from '../../support/ui/ui-fixture.ts'
 
 const BINARY = join(repositoryRoot, 'src/bin/lockstep.ts')
-/** What the package's binary does on Node 20 and 22. */
+/** What the package's binary does on an older Node. */
 const LAUNCHER = `import('${pathToFileURL(join(repositoryRoot, 'scripts/bootstrap/runtime.mjs'))}').then(
   ({ runOn }) => runOn(process.execPath, process.argv.slice(1)))`
 const STALLING = 'cutover --link west --block-writes --source-allows-everyone true --quiet-period 100s'

@@ -27,7 +27,7 @@ test('with --once every old and new record is on both Kafka brokers after a prom
 test('without Java it says what is missing and how to go on', async () => {
   const { status, stderr } = await play(['--once'], { PATH: '' })
   strictEqual(status, 1)
-  match(stderr, /needs Java 17 or newer .* and Maven/)
+  match(stderr, /needs Java 25 or newer .* and Maven/)
   match(stderr, /Without --join the demo needs neither/)
 })
 

@@ -79,7 +79,7 @@ test('subjects are copied and locked, and listed in pages, by the command and in
   await eventually(async () => deepEqual(Object.values(await states()), Array(4).fill('SYNCED')))
   deepEqual([ids(east, 'clicks-value'), east.modes.get('clicks-value')], [ids(west, 'clicks-value'), 'IMPORT'])
   const names: string[] = []
-  for (let next = `${node.rest.origin}/kafka/v3/clusters/${node.clusterId}/links/west/subjects?page_size=3`; next; ) {
+  for (let next = `${node.rest.origin}/kafka/v3/clusters/${node.clusterId}/links/west/subjects?page_size=3`; next;) {
     const page = (await (await fetch(next)).json()) as { data: { subject: string }[]; metadata: { next: string } }
     names.push(page.data.map(({ subject }) => subject).join())
     next = page.metadata.next

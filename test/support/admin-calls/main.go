@@ -26,8 +26,7 @@ func invoke[T any](method string, show func(T) any, args []any) string {
 	}
 	results := reflect.ValueOf(admin).MethodByName(method).Call(values)
 	if err, failed := results[len(results)-1].Interface().(error); failed {
-		var code s.KError
-		if errors.As(err, &code) {
+		if code, ok := errors.AsType[s.KError](err); ok {
 			return fmt.Sprintf("error %d", code)
 		}
 		return err.Error()
@@ -146,10 +145,9 @@ func main() {
 	}
 	do("DeleteTopic", os.Args[2])
 	do("Close")
-	methods := reflect.TypeOf(admin)
-	for index := range methods.NumMethod() {
-		if method := methods.Method(index).Name; !called[method] {
-			log.Fatalf("not called: %s", method)
+	for method := range reflect.TypeOf(admin).Methods() {
+		if !called[method.Name] {
+			log.Fatalf("not called: %s", method.Name)
 		}
 	}
 }

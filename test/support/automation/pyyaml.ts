@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { cached } from '../cache.ts'
 import { runTool } from '../child-process.ts'
 
-const VERSION = '6.0.3'
+const VERSION = '6.0.5'
 const LOAD = 'import json, sys, yaml; print(json.dumps(yaml.safe_load(sys.stdin.buffer), default=repr))'
 
 export async function loadWithPyYaml(text: string): Promise<unknown> {

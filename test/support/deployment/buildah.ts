@@ -121,7 +121,7 @@ export class Buildah {
     return new Buildah()
   }
 
-  /** Stores an imitation of an official image, such as `node:24-bookworm-slim`, under that name. */
+  /** Stores an imitation of an official image, such as `node:26-bookworm-slim`, under that name. */
   async imitateNodeImage(name: string): Promise<void> {
     const [, major, release] = /^node:(\d+)-(\w+)-slim$/.exec(name) ?? []
     ok(release, `cannot imitate the image ${name}`)

@@ -19,7 +19,7 @@ export async function buildImage(machine: ScratchMachine, containerfile: string,
     if (line === '' || line.startsWith('#')) continue
     const [, instruction = '', text = ''] = /^(\w+) (.*)$/.exec(line) ?? []
     if (instruction === 'FROM') {
-      match(text, /^node:24-\w+-slim$/)
+      match(text, /^node:26-\w+-slim$/)
       // The slim image lacks Kerberos, which this machine may have.
       await machine.administer('dpkg --purge --force-depends libgssapi-krb5-2')
     } else if (instruction === 'RUN') {

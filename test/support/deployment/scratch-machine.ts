@@ -1,5 +1,5 @@
 /**
- * A disposable copy of this Debian machine that plays the base image node:24-slim. It exists only in its own mount and
+ * A disposable copy of this Debian machine that plays the base image node:26-slim. It exists only in its own mount and
  * network namespaces, and all its writes go to memory.
  */
 import { equal } from 'node:assert/strict'

@@ -168,7 +168,7 @@ export class Wave {
       this.observations
         .values()
         .reduce((sum, seen) => sum + Math.min(seen.mirror.uncommitted.end, seen.source.uncommitted.end), 0)
-    for (let before = -1; unsettled.length > 0 && mirrored() > before; ) {
+    for (let before = -1; unsettled.length > 0 && mirrored() > before;) {
       before = mirrored()
       await eventually(settle, { timeoutMs: Math.max(60_000, 1000 * this.#runs.length), intervalMs: 1000 }).catch(
         error => {

@@ -16,8 +16,8 @@ export const KAFKA_2_1: readonly number[] = [
 /** One direction of a connection, frame by frame. */
 export function eachFrame(from: Socket, handle: (frame: Buffer) => void): void {
   const assembler = new FrameAssembler({ frameBytesMax: 1 << 28, mayAlias: true, allocateAtOnceBytesMax: 1 << 16 })
-  from.on('data', chunk => {
-    for (let at = 0; at < chunk.length; ) {
+  from.on('data', (chunk: Buffer) => {
+    for (let at = 0; at < chunk.length;) {
       at = assembler.push(chunk, at)
       const frame = assembler.take()
       if (frame) handle(frame)

@@ -76,7 +76,7 @@ export async function produceMany(topic: RawTopic, count: number, bytes: number)
 export async function readRange(topic: RawTopic, offset: number, end: number): Promise<number> {
   const client = await RawClient.connect(topic.port)
   let bytes = 0
-  for (let next = offset; next < end; ) {
+  for (let next = offset; next < end;) {
     await client.write(fetchFrame(topic, next))
     const part = responseOf(FetchApi, await client.next(), FETCH_VERSION).responses[0]?.partitions[0]
     if (part?.errorCode !== ErrorCode.NONE) throw new Error(`${topic.name}: ${errorName(part?.errorCode ?? -1)}`)

@@ -175,7 +175,7 @@ async function compiled(version: KafkaVersion, sources: readonly string[], class
   const hash = createHash('sha256')
   for (const source of sources) hash.update(source).update(await readFile(source))
   return cached(`java/${version}-${hash.digest('hex').slice(0, 16)}`, async folder => {
-    const options = ['-g', '-nowarn', '-proc:none', '-encoding', 'UTF-8', '--release', '17']
+    const options = ['-g', '-nowarn', '-proc:none', '--release', '25']
     const places = ['-cp', classPath, '-d', folder]
     await promisify(execFile)('javac', [...options, ...places, ...sources], { maxBuffer: 16 << 20 })
   })

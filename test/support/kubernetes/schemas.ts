@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { cached } from '../cache.ts'
 import { runTool } from '../child-process.ts'
 
-const PACKAGES = ['cloudcoil.models.prometheus-operator==0.80.1.0', 'jsonschema==4.26.0', 'pydantic==2.14.4']
+const PACKAGES = ['cloudcoil.models.prometheus-operator==0.93.1.1', 'jsonschema==4.26.0', 'pydantic==2.14.4']
 /** Stays packed, because it holds 17,000 files. */
 const SCHEMAS = 'kubernetes-validate==1.37.0'
 

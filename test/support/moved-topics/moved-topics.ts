@@ -121,7 +121,7 @@ async function fillSource(source: TopicSide): Promise<void> {
 
 const skipProducerIds = ({ bootstrap }: TopicSide): Promise<void> =>
   withBroker(bootstrap, async connection => {
-    for (let last = 0n; last < FIRST_UNASSIGNED_ID; ) {
+    for (let last = 0n; last < FIRST_UNASSIGNED_ID;) {
       const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
       const { response } = await connection.send(InitProducerIdApi, request, { version: 4 })
       strictEqual(response.errorCode, 0)

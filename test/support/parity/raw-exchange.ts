@@ -58,7 +58,7 @@ export function exchangeFrames(
       socket.destroy()
       resolve(result)
     }
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk])
       const size = received.length < 4 ? Number.POSITIVE_INFINITY : received.readInt32BE(0)
       if (received.length >= 4 + size) end(received.subarray(4, 4 + size))

@@ -145,7 +145,7 @@ export class ManyMirrors {
     return this.#with(this.source.bootstrap, async client => {
       const beganMs = performance.now()
       let sent = 0
-      for (; sent < rate * seconds; ) {
+      for (; sent < rate * seconds;) {
         const due = Math.min(rate * seconds, Math.floor(((performance.now() - beganMs) * rate) / 1000))
         if (due > sent) await client.produceOne(sent, due - sent)
         sent = due

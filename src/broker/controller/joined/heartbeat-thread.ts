@@ -82,7 +82,7 @@ export class HeartbeatThread {
       workerData: { ...setting, security: setting.security(), memory: this.memory.buffer },
     })
     worker.on('message', report)
-    worker.on('error', error => logger.error('the heartbeat thread failed', { reason: error.message }))
+    worker.on('error', (error: Error) => logger.error('the heartbeat thread failed', { reason: error.message }))
     const { promise: ended, resolve } = Promise.withResolvers<void>()
     worker.once('exit', () => {
       resolve()

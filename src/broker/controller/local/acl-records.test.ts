@@ -124,8 +124,8 @@ test('filters may overlap: each tells what it matched, and everything matched is
 
 const validAcl = arbitraryAcl.filter(({ host }) => !isCidr(host) || parseCidr(host) !== undefined)
 
-test('an ACL with a malformed CIDR block is not created', () => {
-  const acls = fc.sample(validAcl, { numRuns: 1, seed: 1 }).map(acl => ({ ...acl, host: '10.0.0.0/33' }))
+test('an ACL with a malformed CIDR block is not created', async () => {
+  const acls = (await fc.sample(validAcl, { numRuns: 1, seed: 1 })).map(acl => ({ ...acl, host: '10.0.0.0/33' }))
   strictEqual(withAcls(...acls).acls.size, 0)
 })
 

@@ -34,7 +34,7 @@ function topicsOf(controller: LocalController): unknown {
 
 /** Lets the writing of a snapshot end. */
 async function settle(fs: MemoryFileSystem): Promise<void> {
-  for (let before = -1; before !== fs.operations; ) {
+  for (let before = -1; before !== fs.operations;) {
     before = fs.operations
     for (let turn = 0; turn < 5; turn++) await new Promise<void>(resolve => setImmediate(resolve))
   }

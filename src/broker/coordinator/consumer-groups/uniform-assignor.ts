@@ -122,7 +122,7 @@ function leastLoaded(shares: readonly Share[]): Share | undefined {
  * squares: it ends.
  */
 function level(shares: readonly Share[], subscribers: ReadonlyMap<Uuid, readonly Share[]>): void {
-  for (let moved = true; moved; ) {
+  for (let moved = true; moved;) {
     moved = false
     for (const share of [...shares].sort((a, b) => b.count - a.count))
       for (const [topicId, partition] of [...eachPartition(share.assigned)]) {

@@ -126,7 +126,7 @@ export class StatePartition<S> {
       marker: marker => replayMarker?.(state, marker),
     }
     // Markers of transactions may be appended meanwhile, by others.
-    for (let offset = log.log.logStartOffset; offset < log.log.logEndOffset; )
+    for (let offset = log.log.logStartOffset; offset < log.log.logEndOffset;)
       offset = await this.#readFrom(log, { offset, sink })
     if (this.#stopped.signal.aborted) return
     log.assertAvailable()

@@ -111,7 +111,7 @@ class Run {
 
   /** One member accepts all there is; then nothing may be missing. */
   async drain(): Promise<void> {
-    for (let idle = 0; idle < 3; ) {
+    for (let idle = 0; idle < 3;) {
       if ((await this.fetch('a', 100)) === 0) idle++
       await this.bench.clock.advance(idle > 0 ? LOCK_MS : 0)
       if (idle === 0) await this.acceptAll('a')

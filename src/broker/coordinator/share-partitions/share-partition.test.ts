@@ -118,7 +118,7 @@ test('entries of an answer are about as large as the client wants, and end where
 test('a record that failed often comes in small parts, and alone the last time', async () => {
   const bench = await ShareBench.start(0, { 'group.share.delivery.count.limit': '4' })
   await bench.produce(values(0, 8))
-  for (const share = await bench.open(); ; ) {
+  for (const share = await bench.open(); ;) {
     const { acquired: got } = await bench.fetch('a')
     if (got[0]?.deliveryCount === 3) break
     share.releaseAll('a')

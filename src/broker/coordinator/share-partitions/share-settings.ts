@@ -25,8 +25,7 @@ export const shareServerSettings = (property: PropertyText): ShareServerSettings
 
 /** Where a group begins in a partition that it has not read yet. */
 export type ShareOffsetReset =
-  | { readonly kind: 'latest' | 'earliest' }
-  | { readonly kind: 'duration'; readonly ms: number }
+  { readonly kind: 'latest' | 'earliest' } | { readonly kind: 'duration'; readonly ms: number }
 
 /** What holds for one group now. */
 export interface ShareGroupSettings {

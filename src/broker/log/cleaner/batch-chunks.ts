@@ -17,7 +17,7 @@ export interface ChunkRange {
 export async function* chunksOf(file: LogFile, { from, to, chunkBytes }: ChunkRange): AsyncGenerator<Buffer> {
   const cursor = new BatchCursor()
   const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, Math.max(0, to - from)))
-  for (let position = from; position < to; ) {
+  for (let position = from; position < to;) {
     const wanted = buffer.subarray(0, Math.min(buffer.length, to - position))
     const chunk = wanted.subarray(0, await file.read(wanted, position))
     let end = wholeBatches(cursor, chunk)

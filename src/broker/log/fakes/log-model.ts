@@ -31,7 +31,7 @@ export class LogModel {
   }
 
   append(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const header = readBatchHeader(bytes, at)
       const own = Buffer.from(bytes.subarray(at, at + header.sizeBytes))
       this.batches.push({ header: { ...header, position: 0 }, bytes: own })

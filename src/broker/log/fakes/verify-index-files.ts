@@ -24,7 +24,7 @@ async function verifySegment(of: { baseOffset: number; log: Buffer; index: Buffe
   const { baseOffset, log, index, timeIndex } = of
   const byLastOffset = new Map<number, bigint>()
   let largest = -1n
-  for (let at = 0; at < log.length; ) {
+  for (let at = 0; at < log.length;) {
     const header = readBatchHeader(log, at)
     byLastOffset.set(header.lastOffset, header.maxTimestamp)
     if (header.maxTimestamp > largest) largest = header.maxTimestamp

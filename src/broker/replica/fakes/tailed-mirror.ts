@@ -128,7 +128,7 @@ export class Mirror {
 /** Everything that a client can read of a replica. */
 async function contentsOf({ whole, log, highWatermark, lastStableOffset }: Replica) {
   const batches: string[] = []
-  for (let offset = log.logStartOffset; offset < highWatermark; ) {
+  for (let offset = log.logStartOffset; offset < highWatermark;) {
     const read = await whole.read({ offset, maxBytes: 5000, maxOffset: highWatermark, minOneBatch: true })
     ok(read.kind === 'batches')
     if (read.records.length === 0) break

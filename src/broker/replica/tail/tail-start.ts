@@ -45,7 +45,7 @@ export async function findTailStart(
   if (offset <= Math.max(logStartOffset, log.logEndOffset)) return undefined
   // Each response gives the start of one epoch, and names the epoch before it.
   const epochs: EpochEntry[] = []
-  for (let epoch = leaderEpoch; (epochs.at(-1)?.startOffset ?? Infinity) > logStartOffset; ) {
+  for (let epoch = leaderEpoch; (epochs.at(-1)?.startOffset ?? Infinity) > logStartOffset;) {
     const before = epoch === 0 ? undefined : await client.endOfEpoch(leader, { ...of, epoch: epoch - 1 })
     if (before && before.endOffset < 0) throw new Error(`the leader does not know where epoch ${epoch} begins`)
     const startOffset = Math.max(logStartOffset, before?.endOffset ?? 0)

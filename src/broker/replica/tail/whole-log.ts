@@ -27,7 +27,7 @@ export class WholeLog implements LogReads {
   /** `brokers` defaults to those in sync. */
   async read(request: ReadRequest, brokers?: readonly number[]): Promise<ReadResult> {
     const { log } = this.#replica
-    for (let { offset } = request; ; ) {
+    for (let { offset } = request; ;) {
       if (offset < log.logStartOffset || offset >= log.tail.startOffset)
         try {
           return await log.read({ ...request, offset })

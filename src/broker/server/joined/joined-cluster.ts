@@ -15,8 +15,7 @@ import type { RemoteVerification } from './remote-transactions.ts'
 
 /** The Kafka broker whose defaults a node reports, with its file, or the reason why they are unknown. */
 export type ConfigDefaults =
-  | { readonly brokerId: number; readonly file: ReadonlyMap<string, string> }
-  | { readonly unknown: string }
+  { readonly brokerId: number; readonly file: ReadonlyMap<string, string> } | { readonly unknown: string }
 
 /** Configs as the Kafka brokers have them. They depend on the brokers' files and version, which the metadata lacks. */
 export interface BrokerConfigs {

@@ -87,7 +87,7 @@ export class TailFile {
       }
       return buffer.subarray(position - bufferPosition, position - bufferPosition + length)
     }
-    for (let position = 0; position < size; ) {
+    for (let position = 0; position < size;) {
       const head = await bytesAt(position, HEADER_BYTES)
       const header = this.#naming(() => readBatchHeader(head, 0))
       if (header.sizeBytes > BATCH_BYTES_MAX || position + header.sizeBytes > size)

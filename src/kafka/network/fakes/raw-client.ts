@@ -21,7 +21,7 @@ export class RawClient {
     this.socket = socket
     this.closed = new Promise(resolve => socket.once('close', () => resolve()))
     socket.on('error', () => {})
-    socket.on('data', chunk => this.#onData(chunk))
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
   }
 
   static connect(port: number): Promise<RawClient> {
@@ -55,7 +55,7 @@ export class RawClient {
   }
 
   #onData(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       at = this.#assembler.push(chunk, at)
       const frame = this.#assembler.take()
       if (!frame) continue

@@ -12,8 +12,8 @@ export async function startRaw(t: TestContext, onFrame: (frame: Buffer, socket: 
     sockets.push(socket)
     socket.on('error', () => {})
     const assembler = new FrameAssembler({ frameBytesMax: 1 << 20, mayAlias: true, allocateAtOnceBytesMax: 1024 })
-    socket.on('data', chunk => {
-      for (let at = 0; at < chunk.length; ) {
+    socket.on('data', (chunk: Buffer) => {
+      for (let at = 0; at < chunk.length;) {
         at = assembler.push(chunk, at)
         const frame = assembler.take()
         if (frame) onFrame(frame, socket)

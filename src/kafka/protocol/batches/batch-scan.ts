@@ -30,7 +30,7 @@ export interface ScannedRead {
 /** Rejects if a read returns bytes without a whole batch at or above its offset. Verifies no checksum. */
 export async function* scanReads({ from, to, read, emptyRead }: BatchScan): AsyncGenerator<ScannedRead, undefined> {
   const end = (): number => (typeof to === 'number' ? to : to())
-  for (let offset = from; offset < end(); ) {
+  for (let offset = from; offset < end();) {
     const buffer = await read(offset)
     const below = end()
     if (offset >= below) return

@@ -57,7 +57,7 @@ export function fillGap({ from, to, leaderEpoch }: Gap, pending: PendingRepairs)
       leaderEpoch,
     }),
   )
-  for (let baseOffset = from + batches.length; baseOffset < to && keys.length > 0; ) {
+  for (let baseOffset = from + batches.length; baseOffset < to && keys.length > 0;) {
     const records = takeTombstones(pending, Math.min(to - baseOffset, tombstonesPerBatchMax))
     batches.push(buildBatch({ baseOffset, leaderEpoch, records }))
     baseOffset += records.length

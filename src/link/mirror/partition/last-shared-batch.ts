@@ -65,7 +65,7 @@ type Comparison =
 /** Compares the first batch from `from` on of which both logs still have records. It skips the gaps of either log. */
 async function firstConclusive({ copies, bounds }: Search, from: number, end: number): Promise<Comparison> {
   let lowest = from
-  for (let next = from; next < end; ) {
+  for (let next = from; next < end;) {
     const batch = await firstBatchFrom(copies.log, next)
     if (next === from && batch) lowest = Math.min(from, batch.baseOffset)
     if (!batch || batch.baseOffset >= end) break

@@ -116,7 +116,7 @@ export async function compareRecordRange(
   const [source, mirror] = [new BatchReader(ends.source, range.from), new BatchReader(ends.mirror, range.from)]
   const matcher = new RecordMatcher()
   let equal = 0
-  for (let { from } = range; from < to; ) {
+  for (let { from } = range; from < to;) {
     const { matches, next } = matcher.match(await source.peek(to), await mirror.peek(to), { from, to })
     for (const match of matches) {
       const { offset } = match.record

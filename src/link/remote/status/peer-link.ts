@@ -26,8 +26,7 @@ interface OtherHalf {
 }
 
 export type PeerLink =
-  | { readonly kind: 'linked'; readonly link: LinkStatus; readonly contents: StatusContents }
-  | PeerProblem
+  { readonly kind: 'linked'; readonly link: LinkStatus; readonly contents: StatusContents } | PeerProblem
 
 /** One half of a bidirectional link; without an id it does not exist yet. */
 export interface OwnHalf {

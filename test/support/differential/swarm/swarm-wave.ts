@@ -385,7 +385,7 @@ export class SwarmWave {
     check: (runs: readonly MirrorRun[]) => Promise<Map<MirrorRun, Finding[]>>,
   ): Promise<void> {
     const known = new Set<string>()
-    for (let left = runs, sinceMs = performance.now(); left.length > 0; ) {
+    for (let left = runs, sinceMs = performance.now(); left.length > 0;) {
       const findings = await check(left)
       const state = JSON.stringify([...findings.values()])
       if (!known.has(state)) sinceMs = performance.now()

@@ -41,7 +41,7 @@ export class ClientChecks {
 
   async readAll(leader: Partition): Promise<void> {
     for (const isolation of ['read_uncommitted', 'read_committed'] as const)
-      for (let offset: number | undefined = leader.log.logStartOffset; offset !== undefined; )
+      for (let offset: number | undefined = leader.log.logStartOffset; offset !== undefined;)
         offset = await this.#fetch(leader, offset, isolation)
     for (let count = 0; count < 5; count++)
       await this.#search(leader, this.#site.time.nowMs() - this.#site.below(this.#site.elapsedMs))
@@ -53,7 +53,7 @@ export class ClientChecks {
     const [from, maxOffset] = [log.tail.startOffset, log.logEndOffset]
     const expected = this.#mirror.batchesOf(replica).filter(({ lastOffset }) => lastOffset >= from)
     const found: number[][] = []
-    for (let offset = from; offset < maxOffset; ) {
+    for (let offset = from; offset < maxOffset;) {
       const read = await log.read({ offset, maxOffset, maxBytes: 1 << 20, minOneBatch: true })
       if (read.kind !== 'batches' || read.records.length === 0) break
       for (const { baseOffset, crc } of batchesIn(read.records)) found.push([baseOffset, crc])

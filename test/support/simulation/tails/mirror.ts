@@ -146,7 +146,7 @@ export class Mirror {
       const sourceLogStart = this.source.logStartOffset
       if (sourceLogStart > leader.log.logStartOffset)
         await log.raiseLogStart(sourceLogStart, { reason: 'source_log_start', sourceLogStart })
-      for (let count = batches.length; leads() && this.source.batches[count]?.previous === batches.at(-1); ) {
+      for (let count = batches.length; leads() && this.source.batches[count]?.previous === batches.at(-1);) {
         const next = this.#fetch(count)
         if (next.length === 0) break
         await this.#append(log, next)

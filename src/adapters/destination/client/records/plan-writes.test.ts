@@ -58,7 +58,7 @@ test('any log, fetched in any pieces from any offset, ends with the committed re
     const log = randomLog(random, { batches: 25, isCompacted: seed % 2 === 0 })
     const start = below(log.end / 2)
     const copied: DecodedRecord[] = []
-    for (let end = start; end < log.end; ) {
+    for (let end = start; end < log.end;) {
       const { records, abortedTransactions } = fetchCommitted(log, { offset: end, maxBytes: below(4000) })
       const batches = committedBatches(records, abortedBatchesOf(records, abortedTransactions), end)
       const batchBytesMax = [150, 400, 1_000_000][below(3)] ?? 0

@@ -13,8 +13,7 @@ export interface FinishRequest extends Omit<FinishOptions, 'signal'> {
 }
 
 export type FinishResult =
-  | { readonly kind: 'finished'; readonly log: FinishedLog }
-  | { readonly kind: 'unfinished'; readonly reason: string }
+  { readonly kind: 'finished'; readonly log: FinishedLog } | { readonly kind: 'unfinished'; readonly reason: string }
 
 export interface FinishCallsOptions {
   readonly appender: Pick<ClientAppender, 'finish'>

@@ -13,11 +13,7 @@ import { isDraining, lockstepReplicas } from '../../../metadata/placement/usable
  * `NOT_PREFERRED`: somebody put a Java broker first.
  */
 export type MirrorConditionName =
-  | 'LED_BY_KAFKA'
-  | 'LED_BY_STAND_IN'
-  | 'WITHOUT_LEADER'
-  | 'OFF_LOCKSTEP'
-  | 'NOT_PREFERRED'
+  'LED_BY_KAFKA' | 'LED_BY_STAND_IN' | 'WITHOUT_LEADER' | 'OFF_LOCKSTEP' | 'NOT_PREFERRED'
 
 export interface MirrorCondition {
   readonly name: MirrorConditionName

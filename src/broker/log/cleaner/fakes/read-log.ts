@@ -23,7 +23,7 @@ export async function readRecords(
   { start, bound, committed }: { start: number; bound: number; committed: boolean },
 ): Promise<ReadRecord[]> {
   const found: ReadRecord[] = []
-  for (let offset = start; offset < bound; ) {
+  for (let offset = start; offset < bound;) {
     const read = await log.read({ offset, maxBytes: 700, maxOffset: bound, minOneBatch: true, withAborted: committed })
     ok(read.kind === 'batches', `nothing at ${offset}`)
     if (read.records.length === 0) break

@@ -10,8 +10,7 @@ export interface StepRequest {
 }
 
 export type StepResponse =
-  | { readonly id: number; readonly message: Buffer | undefined }
-  | { readonly id: number; readonly error: string }
+  { readonly id: number; readonly message: Buffer | undefined } | { readonly id: number; readonly error: string }
 
 /** Yields the client's messages and receives the broker's. */
 type Exchange = AsyncGenerator<Buffer, undefined, Buffer>

@@ -69,10 +69,6 @@ export function compressQuickly(compression: Codec, bytes: Buffer): Buffer {
 export const decompress = (compression: Codec, bytes: Buffer, bytesMax: number): Buffer =>
   codecOf(compression).decompress(bytes, bytesMax)
 
-/** Early releases of Node 24 stop after the first frame. */
-const readsManyZstdFrames = (): boolean =>
-  zstdDecompressSync(Buffer.concat([zstdCompressSync('a'), zstdCompressSync('b')])).length === 2
-let joinsZstd: boolean | undefined
 /** An output chunk of this many times the input usually holds all of it, which saves a copy. */
 const CHUNK_FACTOR = 6
 
@@ -81,8 +77,7 @@ const CHUNK_FACTOR = 6
  * call, which takes as long as a small batch does. Throws like `decompress`.
  */
 export function decompressAll(compression: Codec, sections: readonly Buffer[], bytesMax: number): Buffer[] {
-  joinsZstd ??= readsManyZstdFrames()
-  if (compression === 'gzip' || (compression === 'zstd' && joinsZstd)) {
+  if (compression === 'gzip' || compression === 'zstd') {
     const bytes = Buffer.concat(sections)
     const chunkSize = constants.Z_MIN_CHUNK + Math.min(bytesMax, CHUNK_FACTOR * bytes.length)
     const inflate = compression === 'gzip' ? gunzipSync : zstdDecompressSync

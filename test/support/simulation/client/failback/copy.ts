@@ -57,7 +57,7 @@ export class Copy {
     const known = this.#read.get(log)
     if (known?.start === start && known.end === end) return known
     const open = new Map<bigint, number[]>()
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       const read = await log.read({ offset, maxOffset: end, maxBytes: 1 << 20, minOneBatch: true })
       // A node has moved the log start offset meanwhile.
       if (read.kind !== 'batches' && log.logStartOffset > start) return await this.contents(partition)
