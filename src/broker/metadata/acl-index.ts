@@ -113,8 +113,7 @@ export class AclIndexEditor {
 
   #countPrefix({ resourceType, patternType, resourceName }: AclImage, change: 1 | -1): void {
     if (patternType !== AclPattern.PREFIXED) return
-    const lengths = this.#prefixLengths.get(resourceType) ?? new Map<number, number>()
-    this.#prefixLengths.set(resourceType, lengths)
+    const lengths = this.#prefixLengths.getOrInsertComputed(resourceType, () => new Map<number, number>())
     const count = (lengths.get(resourceName.length) ?? 0) + change
     if (count > 0) lengths.set(resourceName.length, count)
     else lengths.delete(resourceName.length)

@@ -91,8 +91,7 @@ export class PartitionResponses<P extends { readonly partitionIndex: number }> {
   add(named: NamedTopic, partitionIndex: number, errorCode: number): void {
     const key = named.topicId === ZERO_UUID ? named.name : named.topicId
     const { name, topicId } = named
-    const response = this.#responses.get(key) ?? { name, topicId, partitions: [] }
-    this.#responses.set(key, response)
+    const response = this.#responses.getOrInsertComputed(key, () => ({ name, topicId, partitions: [] }))
     response.partitions.push({ partitionIndex, errorCode })
   }
 

@@ -21,8 +21,7 @@ const warningOf = (topic: string, link: string | undefined, { code, health, mess
 function warningsOf(found: readonly { topic: string; link?: string; reason: Reason }[]): string[] {
   const byCode = new Map<string, { readonly named: Map<string, string>; others: number }>()
   for (const { topic, link, reason } of found) {
-    const group = byCode.get(reason.code) ?? { named: new Map(), others: 0 }
-    byCode.set(reason.code, group)
+    const group = byCode.getOrInsertComputed(reason.code, () => ({ named: new Map(), others: 0 }))
     if (group.named.size >= NAMED_MAX || group.named.has(reason.message)) group.others++
     else group.named.set(reason.message, warningOf(topic, link, reason))
   }

@@ -40,8 +40,7 @@ export function entriesOf<Entry extends { readonly partitionIndex: number; reado
 ): (item: TopicPartition) => Entry {
   const entries = new Map<string, Entry[]>()
   for (const { name, partitions } of topics) {
-    const ofTopic = entries.get(name) ?? []
-    entries.set(name, ofTopic)
+    const ofTopic = entries.getOrInsertComputed(name, () => [])
     for (const entry of partitions) ofTopic[entry.partitionIndex] = entry
   }
   return item => {

@@ -67,8 +67,7 @@ export class ConnectionRates {
         return { verdict: 'refuse', ms }
       }
     }
-    const ofListener = this.#listeners.get(listener) ?? new SampledRate(this.#windows)
-    this.#listeners.set(listener, ofListener)
+    const ofListener = this.#listeners.getOrInsertComputed(listener, () => new SampledRate(this.#windows))
     const ms = Math.max(
       this.#counted(this.#total, total, nowMs),
       this.#counted(ofListener, listeners.get(listener) ?? Number.POSITIVE_INFINITY, nowMs),

@@ -25,8 +25,7 @@ export class Forwarder implements ProduceForwarding {
     const forwardingKey = forwardingKeyOf(record)
     if (this.#isStopped)
       return { kind: 'unavailable', linkId: record.linkId, forwardingKey, message: 'This node is shutting down.' }
-    const topic = this.#topics.get(record.topicId) ?? new ForwardedTopic(this.#parts, record.linkId)
-    this.#topics.set(record.topicId, topic)
+    const topic = this.#topics.getOrInsertComputed(record.topicId, () => new ForwardedTopic(this.#parts, record.linkId))
     return topic.route(record)
   }
 

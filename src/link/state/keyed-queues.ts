@@ -9,8 +9,7 @@ export class KeyedQueues {
   /** Runs `job` after every job that was given earlier for the same key. */
   async run<T>(key: string, job: () => Promise<T>): Promise<T> {
     this.#shared.delete(key)
-    const queue = this.#queues.get(key) ?? new SerialQueue()
-    this.#queues.set(key, queue)
+    const queue = this.#queues.getOrInsertComputed(key, () => new SerialQueue())
     try {
       return await queue.run(job)
     } finally {

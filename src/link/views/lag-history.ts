@@ -136,8 +136,7 @@ export class LagHistory implements LagHistoryApi {
   }
 
   #seriesOf(id: string): Series {
-    const series = this.#series.get(id) ?? new Series()
-    this.#series.set(id, series)
+    const series = this.#series.getOrInsertComputed(id, () => new Series())
     return series
   }
 }

@@ -38,8 +38,12 @@ type Finding = readonly [HealthCode, string]
 export function mirrorHealth(facts: MirrorFacts): MirrorHealth {
   const found = new Map<HealthCode, HealthReason & { partitions: number[] }>()
   const add = ([code, message]: Finding): number[] => {
-    const reason = found.get(code) ?? { code, level: healthReasons[code].level, message, partitions: [] }
-    found.set(code, reason)
+    const reason = found.getOrInsertComputed(code, () => ({
+      code,
+      level: healthReasons[code].level,
+      message,
+      partitions: [],
+    }))
     return reason.partitions
   }
   // Everything else that this node knows may be outdated: it may not lead any more, and the mirror may have stopped.

@@ -59,8 +59,11 @@ export class BrokerIdBlocks {
   #usable(): (readonly [number, Issuer])[] {
     const { image, clock } = this.#options
     return [...image().brokers.values()].filter(isActiveBroker).flatMap(({ id }) => {
-      const issuer = this.#issuers.get(id) ?? { queue: new SerialQueue(), lastTaken: -1n, skippedUntilMs: 0 }
-      this.#issuers.set(id, issuer)
+      const issuer = this.#issuers.getOrInsertComputed(id, () => ({
+        queue: new SerialQueue(),
+        lastTaken: -1n,
+        skippedUntilMs: 0,
+      }))
       return clock.monotonicMs() < issuer.skippedUntilMs ? [] : [[id, issuer] as const]
     })
   }

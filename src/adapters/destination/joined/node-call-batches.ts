@@ -19,8 +19,10 @@ export function nodeCallBatches<Request, Result>(
     return results
   }
   return (nodeId, request) => {
-    const batcher = batchers.get(nodeId) ?? new Batcher<Request, Result>(requests => sendChunks(nodeId, requests))
-    batchers.set(nodeId, batcher)
+    const batcher = batchers.getOrInsertComputed(
+      nodeId,
+      () => new Batcher<Request, Result>(requests => sendChunks(nodeId, requests)),
+    )
     return batcher.call(request)
   }
 }

@@ -104,8 +104,7 @@ export class FetchThrottle {
     if (ms <= 0) return
     this.#waitedMs += ms
     this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#clock.monotonicMs() + ms)
-    const share = this.#throttled.get(brokerId) ?? new RecentShare()
-    this.#throttled.set(brokerId, share)
+    const share = this.#throttled.getOrInsertComputed(brokerId, () => new RecentShare())
     share.holdFor(ms, this.#clock.monotonicMs())
   }
 

@@ -217,8 +217,7 @@ export class KafkaSourceFetcher implements SourceFetcher {
   #assign(partition: PartitionFetch, brokerId: number): void {
     const before = this.#assigned.get(partition)
     if (before && before.brokerId !== brokerId) void this.#unassign(partition)
-    const slots = this.#brokers.get(brokerId) ?? new BrokerSlots(brokerId, this.#context)
-    this.#brokers.set(brokerId, slots)
+    const slots = this.#brokers.getOrInsertComputed(brokerId, () => new BrokerSlots(brokerId, this.#context))
     this.#assigned.set(partition, slots)
     slots.enqueue(partition)
   }

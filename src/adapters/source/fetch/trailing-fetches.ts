@@ -146,8 +146,7 @@ export class TrailingFetches {
     const { clock, throttle } = this.#context
     const partition = this.#find(batch.topic, batch.partition)
     if (!partition || roundTripOf(partition) < DISTANT_MS) return undefined
-    const trail = this.#trails.get(partition) ?? new Trail()
-    this.#trails.set(partition, trail)
+    const trail = this.#trails.getOrInsertComputed(partition, () => new Trail())
     const isFirst = trail.recordsInFlight === 0
     const fetchedEnd = partition.seen?.highWatermark ?? 0
     if (isFirst) trail.endOffset = Math.max(trail.endOffset, fetchedEnd)

@@ -131,8 +131,7 @@ export class ProduceLane {
     request.batches.set(queued.key, queued)
     request.bytes += bytes
     this.#queue.delete(queued)
-    const inFlight = this.#inFlight.get(queued.key) ?? { connection, batches: 0 }
-    this.#inFlight.set(queued.key, inFlight)
+    const inFlight = this.#inFlight.getOrInsertComputed(queued.key, () => ({ connection, batches: 0 }))
     inFlight.batches++
   }
 

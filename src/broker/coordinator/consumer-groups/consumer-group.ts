@@ -154,8 +154,7 @@ export class ConsumerGroup extends ModernGroup<MemberDescription, MemberProgress
     if (member.instanceId !== null) this.#staticMembers.set(member.instanceId, member.id)
     for (const held of [member.assigned, member.revoking])
       for (const [topicId, partition] of eachPartition(held)) {
-        const holders = this.#holders.get(topicId) ?? new Map<number, string>()
-        this.#holders.set(topicId, holders)
+        const holders = this.#holders.getOrInsertComputed(topicId, () => new Map<number, string>())
         holders.set(partition, member.id)
       }
     if (!before || before.topics !== member.topics || before.regex !== member.regex) this.#subscribed = undefined

@@ -40,8 +40,12 @@ export class ForeignGroups {
     const row = TYPES.find(({ first, last }) => first <= recordType && recordType <= last)
     if (!row) return false
     const id = new Reader(key.subarray(2)).string()
-    const group = this.#groups.get(id) ?? { type: row.type, exists: false, memberKeys: new Set(), keys: new Map() }
-    this.#groups.set(id, group)
+    const group = this.#groups.getOrInsertComputed(id, () => ({
+      type: row.type,
+      exists: false,
+      memberKeys: new Set(),
+      keys: new Map(),
+    }))
     const text = key.toString('latin1')
     if (value) group.keys.set(text, keptCopy(key))
     else group.keys.delete(text)

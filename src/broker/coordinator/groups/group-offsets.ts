@@ -41,8 +41,7 @@ class OffsetsByGroup {
   put({ group, topic, partition }: OffsetPlace, offset: CommittedOffset): void {
     const topics: GroupOffsetTable = this.groups.get(group) ?? new Map()
     this.groups.set(group, topics)
-    const partitions = topics.get(topic) ?? new Map<number, CommittedOffset>()
-    topics.set(topic, partitions)
+    const partitions = topics.getOrInsertComputed(topic, () => new Map<number, CommittedOffset>())
     partitions.set(partition, offset)
   }
 
@@ -105,11 +104,9 @@ export class GroupOffsets {
 
   /** Counts once the producer's transaction is committed. */
   addPending(place: OffsetPlace, offset: CommittedOffset, producerId: bigint): void {
-    const offsets = this.#pending.get(producerId) ?? new OffsetsByGroup()
-    this.#pending.set(producerId, offsets)
+    const offsets = this.#pending.getOrInsertComputed(producerId, () => new OffsetsByGroup())
     offsets.put(place, offset)
-    const producers = this.#openTransactions.get(place.group) ?? new Set()
-    this.#openTransactions.set(place.group, producers)
+    const producers = this.#openTransactions.getOrInsertComputed(place.group, () => new Set())
     producers.add(producerId)
   }
 

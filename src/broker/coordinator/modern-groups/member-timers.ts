@@ -28,8 +28,7 @@ export class MemberTimers {
 
   start(timer: MemberTimer, delayMs: number): void {
     if (this.#closed) return
-    const timers = this.#timers.get(timer.groupId) ?? new Map<string, DeadlineTimer>()
-    this.#timers.set(timer.groupId, timers)
+    const timers = this.#timers.getOrInsertComputed(timer.groupId, () => new Map<string, DeadlineTimer>())
     const key = keyOf(timer)
     const running =
       timers.get(key) ??

@@ -56,8 +56,7 @@ export function addEpoched(
   topicId: Uuid,
   at: { partition: number; epoch: number },
 ) {
-  const present = to.get(topicId) ?? new Map<number, number>()
-  to.set(topicId, present)
+  const present = to.getOrInsertComputed(topicId, () => new Map<number, number>())
   present.set(at.partition, at.epoch)
 }
 

@@ -49,8 +49,7 @@ export function beginAcknowledging(
       const to =
         nextState(run.state, event, { count: run.deliveryCount, countMax: rules.deliveryCountMax }) ?? run.state
       if (event === 'renew') return { ...run, lockedUntilMs: rules.lockedUntilMs }
-      const change = pending.get(to) ?? { to }
-      pending.set(to, change)
+      const change = pending.getOrInsertComputed(to, () => ({ to }))
       changes.push(stateBatch(run, to))
       return { ...run, pending: change }
     })

@@ -18,8 +18,7 @@ export class ReplicaFetchers {
     const { leader } = partition
     if (this.#leaders.get(partition) !== leader) this.forget(partition)
     if (leader < 0 || this.#closed) return
-    const fetcher = this.#fetchers.get(leader) ?? new LeaderFetcher(leader, this.#options)
-    this.#fetchers.set(leader, fetcher)
+    const fetcher = this.#fetchers.getOrInsertComputed(leader, () => new LeaderFetcher(leader, this.#options))
     this.#leaders.set(partition, leader)
     fetcher.add(partition)
   }

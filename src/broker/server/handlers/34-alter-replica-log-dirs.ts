@@ -44,8 +44,7 @@ function respond({ dirs }: AlterReplicaLogDirsRequest, errorOf: (place: Place) =
   for (const { path, topics: named } of dirs)
     for (const { name, partitions } of named)
       for (const partition of partitions) {
-        const errors = topics.get(name) ?? new Map<number, number>()
-        topics.set(name, errors)
+        const errors = topics.getOrInsertComputed(name, () => new Map<number, number>())
         errors.set(partition, errorOf({ path, topic: name, partition }))
       }
   return {

@@ -43,8 +43,7 @@ function logsByTopic({ replicas }: BrokerContext, { topics }: DescribeLogDirsReq
   const found = new Map<string, PartitionSize[]>()
   for (const { topic, index, name, log } of replicas.hosted) {
     if (requested && !requested.has(name)) continue
-    const sizes = found.get(topic) ?? []
-    found.set(topic, sizes)
+    const sizes = found.getOrInsertComputed(topic, () => [])
     sizes.push({ partitionIndex: index, partitionSize: BigInt(log.sizeBytes), offsetLag: 0n, isFutureKey: false })
   }
   return found

@@ -61,8 +61,7 @@ export class ReplicaRedirect implements ReadRedirect {
 
   #nextStep({ client, topic, partition }: ConsumerRead): Step {
     const now = this.#clock.monotonicMs()
-    const ofClient = this.#lastSteps.get(client) ?? new Map<string, LastStep>()
-    this.#lastSteps.set(client, ofClient)
+    const ofClient = this.#lastSteps.getOrInsertComputed(client, () => new Map<string, LastStep>())
     const key = `${topic.id}:${partition}`
     const last = ofClient.get(key)
     const step = last && now < last.untilMs ? STEP_AFTER[last.step] : 'redirect'

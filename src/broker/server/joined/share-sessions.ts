@@ -26,8 +26,7 @@ export class ShareSessions {
 
   /** The session as the request changes it; undefined for the last request of one. Throws RequestFailure. */
   next(request: ShareFetchRequest, client: ClientContext): ShareSession | undefined {
-    const ofClient = this.#sessions.get(client) ?? new Map<string, ShareSession>()
-    this.#sessions.set(client, ofClient)
+    const ofClient = this.#sessions.getOrInsertComputed(client, () => new Map<string, ShareSession>())
     const { shareSessionEpoch } = request
     const key = JSON.stringify([request.groupId, request.memberId])
     const present = ofClient.get(key)

@@ -31,8 +31,7 @@ class Copy {
     for (const { partition, lag, log_end_offset: end, ...source } of lags) {
       const to = source.source_last_stable_offset ?? source.source_high_watermark
       if (end === null || to === null) return 0
-      const range = this.#ranges.get(partition) ?? { from: Math.min(end, to), to }
-      this.#ranges.set(partition, range)
+      const range = this.#ranges.getOrInsertComputed(partition, () => ({ from: Math.min(end, to), to }))
       all += range.to - range.from
       if (lag !== 0 && source.stable_lag !== 0) left += Math.max(0, range.to - end)
     }

@@ -120,8 +120,10 @@ async function findOrphans(
   // One batch of the source can overlap many of the mirror.
   const decoded = new WeakMap<ReadBatch, ReadonlySet<number>>()
   const offsetsOf = (batch: ReadBatch): ReadonlySet<number> => {
-    const offsets = decoded.get(batch) ?? new Set(Array.from(recordsIn(batch.buffer, batch.header), one => one.offset))
-    decoded.set(batch, offsets)
+    const offsets = decoded.getOrInsertComputed(
+      batch,
+      () => new Set(Array.from(recordsIn(batch.buffer, batch.header), one => one.offset)),
+    )
     return offsets
   }
   let bytes = 0

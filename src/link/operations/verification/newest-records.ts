@@ -105,8 +105,7 @@ class NewestRecords {
     const { buffer, header } = batch
     if (markerOf(batch) === 'abort') this.#undecided.delete(header.producerId)
     if (isControl(header)) return this.#commit(header.producerId)
-    const records = this.#undecided.get(header.producerId) ?? new Map<string, LoneRecord>()
-    this.#undecided.set(header.producerId, records)
+    const records = this.#undecided.getOrInsertComputed(header.producerId, () => new Map<string, LoneRecord>())
     for (const { key, value, offset } of recordsIn(buffer, header)) {
       const text = key === null || offset < from ? undefined : keyText(key)
       if (text !== undefined && this.#wanted.has(text)) records.set(text, { offset, isTombstone: value === null })

@@ -66,8 +66,7 @@ export class GroupSyncStates {
   }
 
   firstCommits(kind: GroupKind): FirstCommits {
-    const found = this.#firstCommits.get(kind) ?? new FirstCommits()
-    this.#firstCommits.set(kind, found)
+    const found = this.#firstCommits.getOrInsertComputed(kind, () => new FirstCommits())
     return found
   }
 

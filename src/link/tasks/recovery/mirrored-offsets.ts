@@ -52,8 +52,7 @@ export class MirroredOffsets {
   /** Reads the logs that are not known to hold all of these ends. Never rejects. */
   async refresh(record: MirrorRecord, wanted: readonly (readonly PartitionEnd[])[]): Promise<void> {
     if (!isEstablished(record)) return
-    const known = this.#known.get(record) ?? []
-    this.#known.set(record, known)
+    const known = this.#known.getOrInsertComputed(record, () => [])
     await mapAll([...record.startOffsets.keys()], async partition => {
       const missing = wanted
         .flatMap(ends => ends[partition] ?? [])
@@ -111,8 +110,7 @@ export class MirroredOffsets {
   /** The epoch of a mirrored batch counts too, because it is recorded only after a validation. */
   #validatedEpoch(record: MirrorRecord, partition: number): number {
     const { topicId, sourceClusterId } = record
-    const epochs = this.#validatedEpochs.get(topicId) ?? []
-    this.#validatedEpochs.set(topicId, epochs)
+    const epochs = this.#validatedEpochs.getOrInsertComputed(topicId, () => [])
     epochs[partition] = Math.max(
       epochs[partition] ?? -1,
       this.#reportOf(record, partition)?.sourceLeaderEpoch ?? -1,

@@ -140,8 +140,7 @@ export class ConfigCache {
   }
 
   #orderOf(topicId: Uuid): Order {
-    const order = this.#orders.get(topicId) ?? { readAt: 0, changedAt: 0, changes: new Set() }
-    this.#orders.set(topicId, order)
+    const order = this.#orders.getOrInsertComputed(topicId, () => ({ readAt: 0, changedAt: 0, changes: new Set() }))
     return order
   }
 

@@ -305,8 +305,7 @@ export class ConfigFence {
   }
 
   #stateOf(topicId: Uuid): TopicState {
-    const state = this.#topics.get(topicId) ?? { queue: new SerialQueue(), refusals: new Map() }
-    this.#topics.set(topicId, state)
+    const state = this.#topics.getOrInsertComputed(topicId, () => ({ queue: new SerialQueue(), refusals: new Map() }))
     return state
   }
 }

@@ -34,8 +34,10 @@ export class CallRelay implements Relay {
   }
 
   send(nodeId: number, call: RelayedCall): Promise<unknown> {
-    const batcher = this.#batchers.get(nodeId) ?? new Batcher(calls => this.#exchange(nodeId, calls), { serial: true })
-    this.#batchers.set(nodeId, batcher)
+    const batcher = this.#batchers.getOrInsertComputed(
+      nodeId,
+      () => new Batcher(calls => this.#exchange(nodeId, calls), { serial: true }),
+    )
     return batcher.call(call)
   }
 

@@ -29,8 +29,7 @@ export class SearchWatch {
 
   /** Names the partitions and the remedy, by the last results. It starts the checks that are due. */
   warning(topicId: Uuid, partitionCount: number): string | undefined {
-    const checks = this.#topics.get(topicId) ?? []
-    this.#topics.set(topicId, checks)
+    const checks = this.#topics.getOrInsertComputed(topicId, () => [])
     while (checks.length < partitionCount)
       checks.push({ failsAtMs: undefined, dueAtMs: Number.NEGATIVE_INFINITY, intervalMs: INTERVAL_MS_MIN })
     for (const [partition, check] of checks.entries())

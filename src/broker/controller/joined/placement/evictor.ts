@@ -149,8 +149,12 @@ export class Evictor implements ImageSubscriber {
     for (const { topic, partition, placed } of this.#foreign(image)) {
       const key = keyOf(topic.id, partition)
       seen.add(key)
-      const eviction = this.#evictions.get(key) ?? { sinceMs: clock.nowMs(), attempts: 0, nextMs: 0, error: null }
-      this.#evictions.set(key, eviction)
+      const eviction = this.#evictions.getOrInsertComputed(key, () => ({
+        sinceMs: clock.nowMs(),
+        attempts: 0,
+        nextMs: 0,
+        error: null,
+      }))
       if (requested.length >= BATCH_MAX || eviction.nextMs > nowMs || evictorOf(image, placed) !== brokerId) continue
       const plan = evictionPlan(image, placed, random)
       if (!plan) continue
