@@ -43,10 +43,10 @@ test('where nothing fits, rows become lists of facts', () => {
   deepStrictEqual(layOut([column('A', 'x'.repeat(90)), column('B', 'y'.repeat(90))], 20).columns, [])
 })
 
-test('a table is never wider than the screen', () => {
+test('a table is never wider than the screen', async () => {
   const cell = fc.string({ maxLength: 40 }).map(text => text.replace(/\s+/g, ' ').trim())
   const rows = fc.array(fc.tuple(cell, cell, cell), { minLength: 1, maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.integer({ min: 10, max: 120 }), (data, width) => {
       const headings = ['Name', 'A Long Heading', 'X']
       const { columns } = layOut(
@@ -71,9 +71,9 @@ test('shortened names show where they differ', () => {
   ])
 })
 
-test('different names never get the same short form', () => {
+test('different names never get the same short form', async () => {
   const name = fc.string({ unit: fc.constantFrom('a', 'b', '.', '…', 'aaaaaaaaaaaa'), maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(name, { maxLength: 30 }), fc.integer({ min: 12, max: 30 }), (names, width) => {
       strictEqual(new Set(shortNames(names, width)).size, names.length)
     }),

@@ -16,8 +16,8 @@ import { fc } from './fakes/fast-check.ts'
 import { offsetFromWire, offsetToWire } from './offset.ts'
 import { isUuid, randomUuid, uuidFromBytes, uuidToBytes, uuidToHex, ZERO_UUID } from './uuid.ts'
 
-test('any 16 bytes survive the text form of a uuid', () => {
-  fc.assert(
+test('any 16 bytes survive the text form of a uuid', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), bytes => {
       const text = uuidFromBytes(bytes)
       strictEqual(isUuid(text), true)

@@ -234,12 +234,20 @@ test('there are no import cycles', () => {
   deepStrictEqual(importCycles(new Map(tree.map(file => [file.path, file.localImports]))), [])
 })
 
-test('only the entry points of the link engine are barrels', () => {
+test('every property is awaited, or its test would end before it has run', () => {
+  deepStrictEqual(
+    tree.filter(({ text }) => /^ *fc\.(assert|check)\(/m.test(text)).map(({ path }) => path),
+    [],
+  )
+})
+
+test('only the entry points of the link engine and the seeded fast-check are barrels', () => {
+  const barrels = ['src/link/index.ts', 'src/link/ports/index.ts', 'src/core/fakes/fast-check.ts']
   deepStrictEqual(
     product
       .filter(file => file.exportsEverything)
       .map(file => file.path)
-      .filter(path => path !== 'src/link/index.ts' && path !== 'src/link/ports/index.ts'),
+      .filter(path => !barrels.includes(path)),
     [],
   )
 })

@@ -31,8 +31,8 @@ function throughSnapshot(image: MetadataImage): MetadataImage {
   return applyRecords(emptyImage(image.clusterId), known, at).image
 }
 
-test('an image, as records and back, is the same image', () => {
-  fc.assert(
+test('an image, as records and back, is the same image', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 80 }), (seed, steps) => {
       const records = [metadataVersion(30), ...randomRecords(seed, steps)]
       const { image } = applyRecords(emptyImage('c'), records, at)

@@ -149,8 +149,8 @@ test('records of a metadata transaction take effect when it ends, and never if i
 
 const sequence = fc.record({ seed: fc.integer(), steps: fc.integer({ min: 1, max: 60 }) })
 
-test('records applied one by one give the same image as all in one step', () => {
-  fc.assert(
+test('records applied one by one give the same image as all in one step', async () => {
+  await fc.assert(
     fc.property(sequence, ({ seed, steps }) => {
       const records = randomRecords(seed, steps)
       let image = applyRecords(empty, [], at(records.length)).image
@@ -163,8 +163,8 @@ test('records applied one by one give the same image as all in one step', () => 
   )
 })
 
-test('a delta names exactly what differs between the two images, and the image before is untouched', () => {
-  fc.assert(
+test('a delta names exactly what differs between the two images, and the image before is untouched', async () => {
+  await fc.assert(
     fc.property(sequence, fc.double({ min: 0, max: 1, noNaN: true }), ({ seed, steps }, share) => {
       const groups = topicWise(randomRecords(seed, steps))
       const truncated = Math.floor(groups.length * share)

@@ -6,8 +6,8 @@ import { PersistentMap } from './persistent-map.ts'
 
 const change = fc.tuple(fc.constantFrom(...'abcdefghijklmnop'), fc.option(fc.integer()))
 
-test('a persistent map behaves as a Map, and edits never change the map they started from', () => {
-  fc.assert(
+test('a persistent map behaves as a Map, and edits never change the map they started from', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 8 }), { maxLength: 8 }), rounds => {
       let map = PersistentMap.empty<string, number>()
       const model = new Map<string, number>()

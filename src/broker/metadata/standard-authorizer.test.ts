@@ -52,8 +52,8 @@ function model(
   return has(AclPermission.ALLOW, granting) || (about.length === 0 && openWithout)
 }
 
-test('decisions are those of a model that looks at every ACL, however the ACLs came and went', () => {
-  fc.assert(
+test('decisions are those of a model that looks at every ACL, however the ACLs came and went', async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         entries: fc.array(arbitraryAcl, { maxLength: 25 }),
@@ -80,8 +80,8 @@ test('decisions are those of a model that looks at every ACL, however the ACLs c
   )
 })
 
-test('what is allowed on some name is allowed by type, unless it is only implied', () => {
-  fc.assert(
+test('what is allowed on some name is allowed by type, unless it is only implied', async () => {
+  await fc.assert(
     fc.property(
       fc.array(arbitraryAcl, { maxLength: 12 }),
       arbitraryRequester,

@@ -29,8 +29,8 @@ function batchOf(records: readonly { timestamp: bigint; gap: number; key: Buffer
   })
 }
 
-test('the scan sums up what is in the records', () => {
-  fc.assert(
+test('the scan sums up what is in the records', async () => {
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 8 }), records => {
       const batch = batchOf(records)
       const header = readBatchHeader(batch, 0)
@@ -52,8 +52,8 @@ test('the scan sums up what is in the records', () => {
   )
 })
 
-test('cut or changed bytes are refused, never read past their end', () => {
-  fc.assert(
+test('cut or changed bytes are refused, never read past their end', async () => {
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, position) => {
       const batch = batchOf(records)
       const plain = recordBytesOf(batch, readBatchHeader(batch, 0))
@@ -65,8 +65,8 @@ test('cut or changed bytes are refused, never read past their end', () => {
   )
 })
 
-test('random bytes end in a typed error or a scan', () => {
-  fc.assert(
+test('random bytes end in a typed error or a scan', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), fc.integer({ min: 0, max: 5 }), (random, count) => {
       try {
         scanRecords(Buffer.from(random), count)

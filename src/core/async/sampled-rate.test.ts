@@ -24,9 +24,9 @@ test('what was recorded is forgotten when its sample leaves the window', () => {
   )
 })
 
-test('whoever uses no more than the bound in each sample is never asked to pause', () => {
+test('whoever uses no more than the bound in each sample is never asked to pause', async () => {
   const use = fc.array(fc.integer({ min: 0, max: 1000 }), { minLength: 1, maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(use, fc.integer({ min: 1, max: 3 }), (values, every) => {
       const rate = new SampledRate(windows)
       for (const [i, value] of values.entries()) {

@@ -32,8 +32,8 @@ const cut = (stream: Buffer, cuts: readonly number[]): Buffer[] => {
   return ends.map((end, i) => stream.subarray(ends[i - 1] ?? 0, end))
 }
 
-test('frames come out whole and in order however the stream is cut', () => {
-  fc.assert(
+test('frames come out whole and in order however the stream is cut', async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         bodies: fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 }),

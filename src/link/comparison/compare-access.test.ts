@@ -55,7 +55,7 @@ function authorized({ acls, allowIfNoAcl }: { acls: AclBinding[]; allowIfNoAcl: 
     )
 }
 
-test('the effective access is what the authorizer decides', () => {
+test('the effective access is what the authorizer decides', async () => {
   const property = fc.property(arbitraryCluster, arbitraryRequester, (given, requester) => {
     const access = new EffectiveAccess({ kind: 'acls', acls: given.acls, allowsIfNoAcl: given.allowIfNoAcl })
     const names = namesOf(allowed(access.to('TOPIC', 'abc'), requester))
@@ -64,10 +64,10 @@ test('the effective access is what the authorizer decides', () => {
       authorized(given)(requester),
     )
   })
-  fc.assert(property, { numRuns: 500 })
+  await fc.assert(property, { numRuns: 500 })
 })
 
-test('every loss and gain that the authorizer shows is reported, and equal clusters differ in nothing', () => {
+test('every loss and gain that the authorizer shows is reported, and equal clusters differ in nothing', async () => {
   const seen = { lost: 0, gained: 0 }
   const property = fc.property(arbitraryCluster, arbitraryCluster, arbitraryRequester, (there, here, requester) => {
     const [source, destination] = [there, here].map(({ acls, allowIfNoAcl }) => cluster(allowIfNoAcl, ...acls))
@@ -97,7 +97,7 @@ test('every loss and gain that the authorizer shows is reported, and equal clust
       ok(reports('gains', operation) || /Every client gains/.test(text), `${operation}\n${text}`)
     }
   })
-  fc.assert(property, { numRuns: 1000 })
+  await fc.assert(property, { numRuns: 1000 })
   ok(seen.lost > 100 && seen.gained > 100, JSON.stringify(seen))
 })
 

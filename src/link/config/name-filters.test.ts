@@ -18,8 +18,8 @@ const expression = ({ name: pattern, patternType }: NameFilter): RegExp => {
   return new RegExp(patternType === 'LITERAL' ? `^${quoted}$` : `^${quoted}`)
 }
 
-test('a name is selected if an INCLUDE filter matches and no EXCLUDE does, in whatever order they stand', () => {
-  fc.assert(
+test('a name is selected if an INCLUDE filter matches and no EXCLUDE does, in whatever order they stand', async () => {
+  await fc.assert(
     fc.property(fc.array(filter, { maxLength: 6 }), name, (filters, topic) => {
       const matching = filters.filter(one => expression(one).test(topic)).map(({ filterType }) => filterType)
       const expected = matching.includes('INCLUDE') && !matching.includes('EXCLUDE')
@@ -29,8 +29,8 @@ test('a name is selected if an INCLUDE filter matches and no EXCLUDE does, in wh
   )
 })
 
-test('the filters that decide are among those that match, and an excluded name always has its filter', () => {
-  fc.assert(
+test('the filters that decide are among those that match, and an excluded name always has its filter', async () => {
+  await fc.assert(
     fc.property(fc.array(filter, { maxLength: 6 }), name, (filters, topic) => {
       const { include, exclude } = decidingFilters(filters, topic)
       for (const found of [include, exclude]) if (found) equal(expression(found).test(topic), true)

@@ -25,11 +25,11 @@ const { expression } = fc.letrec<{ expression: string }>(tie => {
   }
 })
 
-test('REGEX filters select the names that V8 matches as a whole', () => {
+test('REGEX filters select the names that V8 matches as a whole', async () => {
   const filters = fc.array(fc.tuple(expression, fc.constantFrom('INCLUDE', 'EXCLUDE')), { minLength: 1, maxLength: 3 })
   const names = fc.array(fc.stringMatching(/^[ab1.-]{1,4}$/), { minLength: 10 })
   const outcomes = new Set<boolean>()
-  fc.assert(
+  await fc.assert(
     fc.property(filters, names, (given, topics) => {
       const ours = parsed(...given.map(([name, type]) => filter(name, type)))
       for (const topic of topics) {

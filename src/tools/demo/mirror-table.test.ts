@@ -84,7 +84,7 @@ test('the reason of a failed partition is shown', () => {
   )
 })
 
-test('no line is as wide as the terminal, and colours change no character', () => {
+test('no line is as wide as the terminal, and colours change no character', async () => {
   const number = fc.option(fc.nat({ max: Number.MAX_SAFE_INTEGER }), { nil: null })
   const anyPartition = fc.record({
     partition: fc.nat({ max: 9999 }),
@@ -103,7 +103,7 @@ test('no line is as wide as the terminal, and colours change no character', () =
       partitions: fc.array(anyPartition, { maxLength: 40 }),
     })
     .map(given => metrics(given))
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyMetrics,
       fc.integer({ min: 2, max: 200 }),

@@ -129,8 +129,8 @@ test('an ACL with a malformed CIDR block is not created', async () => {
   strictEqual(withAcls(...acls).acls.size, 0)
 })
 
-test('what was created is found by a filter that spells it out, and deleting it leaves the rest', () => {
-  fc.assert(
+test('what was created is found by a filter that spells it out, and deleting it leaves the rest', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(validAcl, { minLength: 1, maxLength: 20, selector: aclKey }), entries => {
       const image = withAcls(...entries)
       strictEqual(image.acls.size, entries.length)

@@ -72,8 +72,8 @@ function movedFrom(before: ReadonlyMap<string, Partitions>, after: ReadonlyMap<s
   return moved
 }
 
-test('both assignors give every partition to one subscriber', () => {
-  fc.assert(
+test('both assignors give every partition to one subscriber', async () => {
+  await fc.assert(
     fc.property(mixedGroup, group => {
       checkComplete(group, run(assignUniformly, group))
       checkComplete(group, run(assignRanges, group))
@@ -81,8 +81,8 @@ test('both assignors give every partition to one subscriber', () => {
   )
 })
 
-test('uniform: members of one subscription differ by one partition at most, and of others no single move helps', () => {
-  fc.assert(
+test('uniform: members of one subscription differ by one partition at most, and of others no single move helps', async () => {
+  await fc.assert(
     fc.property(fc.oneof(mixedGroup, likeGroup), group => {
       const made = run(assignUniformly, group)
       const load = loads(group, made)
@@ -94,8 +94,8 @@ test('uniform: members of one subscription differ by one partition at most, and 
   )
 })
 
-test('uniform: nothing moves when nothing has changed', () => {
-  fc.assert(
+test('uniform: nothing moves when nothing has changed', async () => {
+  await fc.assert(
     fc.property(fc.oneof(mixedGroup, likeGroup), group => {
       const first = run(assignUniformly, group)
       ok(movedFrom(first, run(assignUniformly, withBefore(group, first))) === 0)
@@ -103,8 +103,8 @@ test('uniform: nothing moves when nothing has changed', () => {
   )
 })
 
-test('uniform: who comes gets its share from the others and nothing else moves; who goes leaves only its own', () => {
-  fc.assert(
+test('uniform: who comes gets its share from the others and nothing else moves; who goes leaves only its own', async () => {
+  await fc.assert(
     fc.property(likeGroup, group => {
       const [newcomer, ...others] = group.members
       if (!newcomer || others.length === 0) return
@@ -121,8 +121,8 @@ test('uniform: who comes gets its share from the others and nothing else moves; 
   )
 })
 
-test('uniform: topics that go, partitions that come and targets that overlap still end complete', () => {
-  fc.assert(
+test('uniform: topics that go, partitions that come and targets that overlap still end complete', async () => {
+  await fc.assert(
     fc.property(mixedGroup, mixedGroup, (one, other) => {
       const before = run(assignUniformly, one)
       const twice = new Map(
@@ -134,8 +134,8 @@ test('uniform: topics that go, partitions that come and targets that overlap sti
   )
 })
 
-test('range: partitions of one topic are contiguous, and topics with as many partitions are split alike', () => {
-  fc.assert(
+test('range: partitions of one topic are contiguous, and topics with as many partitions are split alike', async () => {
+  await fc.assert(
     fc.property(likeGroup, group => {
       const made = run(assignRanges, group)
       for (const partitions of made.values()) {

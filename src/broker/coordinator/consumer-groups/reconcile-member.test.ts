@@ -178,8 +178,8 @@ const change: fc.Arbitrary<GroupChange> = fc.oneof(
   }),
 )
 
-test('every change is read back from its record as it was', () => {
-  fc.assert(
+test('every change is read back from its record as it was', async () => {
+  await fc.assert(
     fc.property(change, fc.string(), (written, groupId) => {
       const stored = consumerRecords.recordOf(groupId, written)
       deepStrictEqual(consumerRecords.changeOf(stored.key.readInt16BE(0), stored), { groupId, change: written })
@@ -187,8 +187,8 @@ test('every change is read back from its record as it was', () => {
   )
 })
 
-test('a copy of a group does not change with it', () => {
-  fc.assert(
+test('a copy of a group does not change with it', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 10 }), fc.array(change, { maxLength: 10 }), (before, after) => {
       const reportOf = (group: ConsumerGroup) =>
         JSON.stringify([

@@ -56,8 +56,8 @@ function checkComplete(
       )
 }
 
-test('every partition that somebody subscribes to is somebody’s, whatever was before', () => {
-  fc.assert(
+test('every partition that somebody subscribes to is somebody’s, whatever was before', async () => {
+  await fc.assert(
     fc.property(fc.array(mixed, { minLength: 1, maxLength: 4 }), rounds => {
       let before: ReadonlyMap<string, Partitions> = new Map()
       for (const round of rounds) before = assign(round, before).made
@@ -65,8 +65,8 @@ test('every partition that somebody subscribes to is somebody’s, whatever was 
   )
 })
 
-test('members with one subscription get equal shares and share partitions equally, and keep what they had when nothing changed', () => {
-  fc.assert(
+test('members with one subscription get equal shares and share partitions equally, and keep what they had when nothing changed', async () => {
+  await fc.assert(
     fc.property(fc.array(alike, { minLength: 1, maxLength: 4 }), rounds => {
       let before: ReadonlyMap<string, Partitions> = new Map()
       for (const round of rounds) {

@@ -27,14 +27,14 @@ test('what is below the start is gone', () => {
   deepStrictEqual(combineBatches([batch(0, 4, 2, 1), batch(5, 9, 0, 2)], [], 7), [batch(7, 9, 0, 2)])
 })
 
-test('every offset has the highest count, then the highest state, of what covers it, in as few batches as possible', () => {
+test('every offset has the highest count, then the highest state, of what covers it, in as few batches as possible', async () => {
   const batches = fc.array(
     fc
       .tuple(fc.nat(40), fc.nat(10), fc.constantFrom(0, 2, 4), fc.integer({ min: 1, max: 3 }))
       .map(([first, length, state, count]) => batch(first, first + length, state, count)),
     { maxLength: 12 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(batches, batches, fc.integer({ min: -1, max: 30 }), (known, changes, startOffset) => {
       const combined = combineBatches(known, changes, startOffset)
       for (let offset = 0; offset <= 55; offset++) {

@@ -32,8 +32,8 @@ const clusters = fc.record({
   seed: fc.integer(),
 })
 
-test('every partition has as many real brokers as asked for, behind the Lockstep nodes, nobody twice', () => {
-  fc.assert(
+test('every partition has as many real brokers as asked for, behind the Lockstep nodes, nobody twice', async () => {
+  await fc.assert(
     fc.property(clusters, ({ nodes, racks, count, factor, seed }) => {
       const java = racks.flatMap((size, rack) =>
         Array.from({ length: size }, (_, i) => javaBroker(rack * 10 + i, { rack: `r${rack}` })),

@@ -58,8 +58,8 @@ const batchArbitrary = fc
     return { ...batch, records }
   })
 
-test('what is built decodes equal, with every codec', () => {
-  fc.assert(
+test('what is built decodes equal, with every codec', async () => {
+  await fc.assert(
     fc.property(batchArbitrary, input => {
       const bytes = buildBatch(input)
       const header = readBatchHeader(bytes, 0)
@@ -159,8 +159,8 @@ test('every cut and every wrong byte in a record gives records or a typed error'
   }
 })
 
-test('random bytes under every codec give a typed error, never another one', () => {
-  fc.assert(
+test('random bytes under every codec give a typed error, never another one', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 200 }),
       fc.integer({ min: 0, max: 7 }),
@@ -173,11 +173,11 @@ test('random bytes under every codec give a typed error, never another one', () 
   )
 })
 
-test('bytes damaged inside a compressed section give a typed error or other records, never another error', () => {
+test('bytes damaged inside a compressed section give a typed error or other records, never another error', async () => {
   const sections = compressionNames.flatMap((name, attributes) =>
     name === 'none' ? [] : [{ attributes, section: compress(name, Buffer.alloc(3000, 'lockstep mirror ')) }],
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...sections), fc.nat(), fc.integer({ min: 1, max: 255 }), (batch, place, change) => {
       const section = Buffer.from(batch.section)
       const index = place % section.length

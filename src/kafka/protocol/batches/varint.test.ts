@@ -26,8 +26,8 @@ test('known values have the zigzag bytes of Protocol Buffers', () => {
   equal(varlongBytes(-(2n ** 63n)).toString('hex'), 'ffffffffffffffffff01')
 })
 
-test('every 32-bit and 64-bit number reads back', () => {
-  fc.assert(
+test('every 32-bit and 64-bit number reads back', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (small, large) => {
       equal(new RecordCursor(varintBytes(small)).varint(), small)
       equal(new RecordCursor(varlongBytes(large)).varlong(), large)

@@ -32,8 +32,8 @@ const batchesArbitrary = fc
 
 const damageArbitrary = fc.record({ which: fc.nat(), where: fc.nat(), flip: fc.integer({ min: 1, max: 255 }) })
 
-test('any ascending batches pass whole, holes included, and every new epoch is named once', () => {
-  fc.assert(
+test('any ascending batches pass whole, holes included, and every new epoch is named once', async () => {
+  await fc.assert(
     fc.property(batchesArbitrary, batches => {
       const records = Buffer.concat(batches)
       const verified = verifyBatches(records, context())
@@ -52,8 +52,8 @@ test('any ascending batches pass whole, holes included, and every new epoch is n
   )
 })
 
-test('one changed byte anywhere behind the leader epoch is refused, and what came before it is kept', () => {
-  fc.assert(
+test('one changed byte anywhere behind the leader epoch is refused, and what came before it is kept', async () => {
+  await fc.assert(
     fc.property(batchesArbitrary, damageArbitrary, (batches, { which, where, flip }) => {
       const index = which % batches.length
       const damaged = Buffer.from(batches[index] ?? Buffer.alloc(0))
@@ -69,8 +69,8 @@ test('one changed byte anywhere behind the leader epoch is refused, and what cam
   )
 })
 
-test('two batches in the wrong order are refused', () => {
-  fc.assert(
+test('two batches in the wrong order are refused', async () => {
+  await fc.assert(
     fc.property(batchesArbitrary, fc.nat(), (batches, which) => {
       fc.pre(batches.length > 1)
       const index = which % (batches.length - 1)

@@ -103,8 +103,8 @@ test('an earlier topic of the same name here is no loop, one without an id is', 
   equal(mirrorChain(place, hop('B'), behind(ZERO_UUID)).isLoop, true)
 })
 
-test('clusters in a ring that tell each other again and again find the loop after as many rounds as they are', () => {
-  fc.assert(
+test('clusters in a ring that tell each other again and again find the loop after as many rounds as they are', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: hopsMax }), count => {
       const names = Array.from({ length: count }, (_, index) => `C${index}`)
       const topics = names.map(name => hop(name, 'orders', id(name.at(-1) ?? 'x')))

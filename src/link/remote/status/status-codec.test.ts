@@ -80,8 +80,8 @@ const stopPoint = record({
 
 const recordOf = (change: StatusChange) => ('record' in change ? change.record : change)
 
-test('every record comes back as it was published', () => {
-  fc.assert(
+test('every record comes back as it was published', async () => {
+  await fc.assert(
     fc.property(fc.tuple(link, mirror, stopPoint, reversal), ([ofLink, ofMirror, ofPoint, ofReversal]) => {
       const clusterId = ofMirror.linkName
       deepEqual(recordOf(decodeStatusRecord(linkStatusRecord(ofLink))), ofLink)
@@ -100,7 +100,7 @@ test('every record comes back as it was published', () => {
   )
 })
 
-test('no bytes make the decoder or what it fills throw', () => {
+test('no bytes make the decoder or what it fills throw', async () => {
   const bytes = fc.uint8Array({ maxLength: 80 }).map(content => Buffer.from(content))
   const key: fc.Arbitrary<StateKey> = fc.record({
     kind: fc.integer({ min: -1, max: 6 }),
@@ -109,7 +109,7 @@ test('no bytes make the decoder or what it fills throw', () => {
     partition: fc.integer({ min: -1, max: 3 }),
   })
   const keyBytes = fc.oneof(bytes, key.map(encodeStateKey))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(keyBytes, fc.option(bytes)), { maxLength: 20 }), records => {
       const contents = new StatusContents()
       for (const [key, value] of records) contents.apply(decodeStatusRecord({ key, value }))
@@ -119,10 +119,10 @@ test('no bytes make the decoder or what it fills throw', () => {
   )
 })
 
-test('replaying the newest record of each key gives what replaying all of them gives', () => {
+test('replaying the newest record of each key gives what replaying all of them gives', async () => {
   const names = fc.constantFrom('a', 'b')
   const change = fc.tuple(names, fc.option(fc.constantFrom('ACTIVE', 'STOPPED')))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), changes => {
       const records = changes.map(([mirrorTopic, state]) => sampleRecord(mirrorTopic, state))
       const newest = records.filter(({ key }, index) => !records.slice(index + 1).some(later => later.key.equals(key)))

@@ -69,14 +69,14 @@ test('the first of its nodes that is alive acts, or the first of all', () => {
   strictEqual(evictorOf(joinedImage({ brokers: [javaBroker(1)] }), partitionOn([1])), undefined)
 })
 
-test('whatever the state, no step names a Lockstep node, nobody twice, and none shrinks for good where brokers are there', () => {
+test('whatever the state, no step names a Lockstep node, nobody twice, and none shrinks for good where brokers are there', async () => {
   const states = fc.record({
     replicas: fc.shuffledSubarray([1, 2, 3, 1001, 1002], { minLength: 1 }),
     inSync: fc.array(fc.boolean(), { minLength: 5, maxLength: 5 }),
     fenced: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
     seed: fc.integer(),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(states, ({ replicas, inSync, fenced, seed }) => {
       const brokers = [
         ...[1, 2, 3].map((id, index) => javaBroker(id, { fenced: fenced[index] ?? false })),
