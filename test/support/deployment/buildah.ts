@@ -63,11 +63,11 @@ async function installPrograms(): Promise<void> {
   await outputOf('apt-get', ['install', '-y', '-q', '--no-install-recommends', ...missing], env)
 }
 
-/** The path of a tar file with a minimal Debian. */
+/** The path of a tar file with a minimal Debian and, as in the official image, the library that Node needs. */
 async function debianArchive(release: string): Promise<string> {
-  const folder = await cached(`debian-${release}`, async folder => {
+  const folder = await cached(`debian-${release}-for-node`, async folder => {
     const root = join(folder, 'root')
-    await outputOf('debootstrap', ['--variant=minbase', release, root])
+    await outputOf('debootstrap', ['--variant=minbase', '--include=libatomic1', release, root])
     const excluded = ['--exclude=./dev/*', '--exclude=*.deb', '--exclude=./var/lib/apt/lists/*']
     await outputOf('tar', ['--create', '--file', join(folder, 'root.tar'), '--directory', root, ...excluded, '.'])
     rmSync(root, { recursive: true })
