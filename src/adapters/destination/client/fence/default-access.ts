@@ -151,6 +151,8 @@ export class DefaultAccess {
       const [refused] = await acls.create(entries)
       if (refused) {
         this.#wasRefused = true
+        // A refusal disproves nothing. Without the earlier proof, ACL sync could create a first ACL that locks clients out.
+        if (this.finding.kind === 'allowed') return this.finding
         const principal = this.grantee ?? (allowsIfNoAcl ? candidates[0] : undefined)
         return { kind: 'unknown', principal, reason: `the destination refuses CreateAcls. ${WITHOUT_FENCE}` }
       }

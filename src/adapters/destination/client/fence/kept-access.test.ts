@@ -313,6 +313,24 @@ test('a primary whose cluster refuses the probe repeats it after 10 minutes, and
   deepEqual(await destination.missingPermissions?.({ topics: ['orders'], groupIds: [] }), [])
 })
 
+test('a refused repeat of the probe does not erase the proof that the cluster allows everyone', async t => {
+  let passedMs = 0
+  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + passedMs }
+  const { bench, destination } = await start(t, { clock })
+  const denial = { ...allow(on('TOPIC', 'orders'), 'User:link', READ), permissionType: AclPermission.DENY }
+  await bench.node.controller.acls.createAcls([denial])
+  await destination.refreshAcls()
+  const allowsEveryone = async () => {
+    await destination.missingPermissions?.({ topics: ['orders'], groupIds: [] })
+    const found = destination.acls()
+    return found.kind === 'acls' && found.allowsIfNoAcl
+  }
+  equal(await allowsEveryone(), true)
+  refuse(t, bench, 'createAcls')
+  passedMs = 11 * 60_000
+  equal(await allowsEveryone(), true)
+})
+
 test("a primary's permissions are unknown while no broker responds", async t => {
   const { destination } = await start(t, { allowsIfNoAcl: false })
   t.mock.method(BrokerPool.prototype, 'sendToAny', () => Promise.reject(new Error('timed out')))
