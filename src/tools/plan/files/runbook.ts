@@ -102,7 +102,7 @@ export function grantStep(
   if (sides.length + others.length === 0) return []
   const unnamed = sides.filter(side => plan[side]?.principal === undefined)
   const ofScript = [
-    `Read the script, which needs Kafka's \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and for the ')}.`,
+    `Read the script, which needs \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and the ')}.`,
     ...unnamed.map(side => `Export ${principalVariableOf(side)} with the client's \`User:NAME\` at the ${side}.`),
     block(`sh ${file(script)} ${sides.map(adminFileOf).join(' ')}`),
     plansAgain &&
@@ -174,7 +174,7 @@ export function startStep(writing: Writing, { checks = true } = {}): Step {
   const parts = [
     `${hostsText(plan)}${checks ? ' The check names every problem, with its remedy.' : ''}`,
     checks && block(`lockstep server --config ${file(nodeFileOf(plan, 0))} --check`),
-    `Start ${nodes.length === 1 ? 'the node in a terminal of its own' : `the nodes on ${listed([...new Set(nodes.map(({ host }) => host))])}, each in a terminal of its own`}, and wait for \`the node is ready\`. For a service, see docs/production.md${check.chartProblems.length === 0 ? ', or use `values.yaml` with Helm' : ''}.`,
+    `Start ${nodes.length === 1 ? 'the node in its own terminal' : `the nodes on ${listed([...new Set(nodes.map(({ host }) => host))])}, each in its own terminal`}, and wait for \`the node is ready\`. For a service, see docs/production.md${check.chartProblems.length === 0 ? ', or use `values.yaml` with Helm' : ''}.`,
     ...serverBlocks(writing),
   ]
   return { title: nodes.length === 1 ? 'Start the node' : 'Start the nodes', parts }
