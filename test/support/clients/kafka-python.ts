@@ -8,5 +8,7 @@ const script = join(import.meta.dirname, 'kafka_python_reader.py')
 
 export const kafkaPythonReader =
   (version: string): TopicsReader =>
-  async request =>
-    readWithProgram(await pythonWith(`kafka-python-${version}`, `kafka-python==${version}`), [script], request)
+  async request => {
+    const python = await pythonWith(`kafka-python-${version}-six`, `kafka-python==${version}`, 'six==1.17.0')
+    return readWithProgram(python, [script], request)
+  }

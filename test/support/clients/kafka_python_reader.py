@@ -3,6 +3,11 @@
 import json
 import sys
 
+import six
+
+# The copy of six in release 2.0.2 cannot import its own modules since Python 3.12.
+sys.modules["kafka.vendor.six.moves"] = six.moves
+
 from kafka import KafkaConsumer, TopicPartition
 
 
