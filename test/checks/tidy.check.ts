@@ -236,7 +236,7 @@ test('there are no import cycles', () => {
 
 test('every property is awaited, or its test would end before it has run', () => {
   deepStrictEqual(
-    tree.filter(({ text }) => /^ *fc\.(assert|check)\(/m.test(text)).map(({ path }) => path),
+    tree.filter(({ text }) => /(?<!await |return |=>\s+)\bfc\.(assert|check)\(/.test(text)).map(({ path }) => path),
     [],
   )
 })
