@@ -70,9 +70,14 @@ test('a rebuild that changes its source during a restart of the node revives no 
   const throttle = (rate: number) => configure(rebuilt, { 'follower.replication.throttled.rate': String(rate) })
   await here.alterConfigs('state', { 'follower.replication.throttled.replicas': `0:${rebuilt}` })
   await throttle(1000)
-  await cluster.node(rebuilt).stop()
-  await rm(join(cluster.node(rebuilt).dataDirectory, 'state-0'), { recursive: true })
-  await cluster.node(rebuilt).start()
+  // A starting broker fetches before it applies its throttles. If it gets the tombstone in that time, it starts over.
+  await eventually(async () => {
+    await cluster.node(rebuilt).stop()
+    await rm(join(cluster.node(rebuilt).dataDirectory, 'state-0'), { recursive: true })
+    await cluster.node(rebuilt).start()
+    const [, hasTombstone] = await eventually(() => holds(rebuilt))
+    strictEqual(hasTombstone, false)
+  })
   await eventually(async () => deepStrictEqual(await holds(rebuilt), [true, false]))
   // One at a time, so that a node always leads.
   for (const each of nodes) {

@@ -200,7 +200,19 @@ export class FailbackCycle {
     })
     const [[source, ...followers], [mirror, ...others]] = await Promise.all([east.copies(topic), west.copies(topic)])
     ok(source && mirror)
-    await assertEqualTopics({ source, mirror, replicas: [...followers, ...others] }, topic)
+    const compare = () => assertEqualTopics({ source, mirror, replicas: [...followers, ...others] }, topic)
+    const size = async () =>
+      (await east.side.describe(topic)).partitions.reduce((sum, { highWatermark }) => sum + highWatermark, 0)
+    // East's coordinator aborts the transaction that was left open in each partition when it times out, although its
+    // records are gone. That marker can arrive between the dumps of two copies, so only a log that grew is compared again.
+    for (let lateMarkers = 0; ; lateMarkers++) {
+      const before = await size()
+      try {
+        return await compare()
+      } catch (error) {
+        if (lateMarkers === PARTITIONS.length || (await size()) !== before + 1) throw error
+      }
+    }
   }
 
   /** What was acknowledged is there, or was exported; what was aborted is not. */
