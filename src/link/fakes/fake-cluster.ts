@@ -72,6 +72,8 @@ export class FakeCluster {
   /** Why every new topic is refused. */
   refusalOfAll: string | undefined
   readonly groupConfigs = new FakeGroupConfigs()
+  /** New topics that the node has not polled yet. */
+  readonly unpolledTopics = new Set<string>()
   /** Stands for a change that the node has not polled yet. */
   onConfigRefresh: ((topicId: Uuid) => void) | undefined
   /** Appends to the state and status logs fail, and take effect with the next one that succeeds. */
@@ -218,7 +220,7 @@ export class FakeCluster {
     }
     return {
       clusterId: this.clusterId,
-      topic: name => this.topicNamed(name),
+      topic: name => (this.unpolledTopics.has(name) ? undefined : this.topicNamed(name)),
       topicNames: () => [...this.topics.values()].map(({ name }) => name),
       topicById: topicId => this.topics.get(topicId),
       defaultTopicConfig: key => this.defaultConfigs.get(key),
@@ -236,7 +238,7 @@ export class FakeCluster {
       leads,
       holdBack: this.holds.isSupported ? this.holds.start(process, leads) : undefined,
       isStandalone: false,
-      refreshTopics: async () => {},
+      refreshTopics: async () => this.unpolledTopics.clear(),
       refreshTopicConfigs: async topicId => this.onConfigRefresh?.(topicId),
       refreshAcls: async () => {},
       conditions: () => [],

@@ -1,7 +1,8 @@
-/** The source of a reverse can have its write fence before it has published that. Its mirror must not copy the fence. */
+/** A cluster can have its write fence before it has published that. Its peer must not copy the fence. */
 
-import { equal } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
+import { aclsOf, parse } from '../fakes/acl-notation.ts'
 import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
@@ -25,4 +26,19 @@ test("neither config sync nor a failover copies the retention of the source's fe
   await responded(fixture, runAction(west, 'failover'))
   equal(west.status('orders'), 'STOPPED')
   equal(retentionAt(west), '5000')
+})
+
+test("ACL sync does not copy the peer's fence to a new topic that the node has not polled yet", async t => {
+  const fixture = new PeerFixture()
+  t.after(() => fixture.stop())
+  const { east, west } = fixture
+  for (const side of [east, west]) side.showsAcls = true
+  await fixture.start({ 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' })
+  await fixture.pass(6000, 1000)
+  east.cluster.addTopic('orders', 1)
+  east.cluster.unpolledTopics.add('orders')
+  const ofOperator = parse('DENY * WRITE TOPIC only-at-west')
+  west.cluster.changeAcls(() => [parse('DENY * WRITE TOPIC orders'), ofOperator])
+  await fixture.pass(6000, 1000)
+  deepEqual(aclsOf(east.cluster), [ofOperator])
 })

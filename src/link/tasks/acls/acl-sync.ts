@@ -168,7 +168,8 @@ async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promis
 
 /**
  * The link owns an entry that it finds missing. In an outdated list, that could be one that the operator has just
- * created, and the link would delete it together with the source's.
+ * created, and the link would delete it together with the source's. An outdated list of topics would hide that an entry
+ * may be the peer's fence on the mirror of a new topic, and its copy would keep the producers out.
  */
 async function destinationAcls(
   { destination, filters }: AclSyncParts,
@@ -176,7 +177,10 @@ async function destinationAcls(
 ): Promise<ClusterAcls> {
   const known = destination.acls()
   if (known.kind !== 'acls') return known
-  if (!without(atSource, known.acls).some(acl => isAclSelected(filters, acl))) return known
+  const missing = without(atSource, known.acls).filter(acl => isAclSelected(filters, acl))
+  if (missing.length === 0) return known
+  if (missing.some(acl => hasFenceShape(acl, true) && !destination.topic(acl.resourceName)))
+    await destination.refreshTopics()
   await destination.refreshAcls()
   return destination.acls()
 }

@@ -21,7 +21,8 @@ export function unpublishedFences(
   view: SourceStatusView,
 ): (acl: AclBinding) => boolean {
   if (desired.link(linkId)?.mode !== 'BIDIRECTIONAL') return () => false
-  const mayBeClientMode = view.kind !== 'read' || view.contents.cluster?.rebatches === true
+  const peer = view.kind === 'read' ? view.contents.cluster : undefined
+  const mayBeClientMode = peer === undefined || peer.rebatches === true
   return acl => {
     const topic = acl.resourceName
     if (!hasFenceShape(acl, mayBeClientMode) || !destination.topic(topic) || desired.ownsAcl(linkId, acl)) return false
