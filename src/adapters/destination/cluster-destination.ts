@@ -160,7 +160,9 @@ export abstract class ClusterDestination implements ImageSubscriber {
   }
 
   /** The metadata image is always current, as are the ACLs. */
-  async refreshTopics(): Promise<void> {}
+  async refreshTopics(): Promise<boolean> {
+    return true
+  }
 
   async refreshTopicConfigs(): Promise<void> {}
 

@@ -74,6 +74,7 @@ export class FakeCluster {
   readonly groupConfigs = new FakeGroupConfigs()
   /** New topics that the node has not polled yet. */
   readonly unpolledTopics = new Set<string>()
+  topicRefresh: 'works' | 'fails' | 'lags' = 'works'
   /** Stands for a change that the node has not polled yet. */
   onConfigRefresh: ((topicId: Uuid) => void) | undefined
   /** Appends to the state and status logs fail, and take effect with the next one that succeeds. */
@@ -238,7 +239,10 @@ export class FakeCluster {
       leads,
       holdBack: this.holds.isSupported ? this.holds.start(process, leads) : undefined,
       isStandalone: false,
-      refreshTopics: async () => this.unpolledTopics.clear(),
+      refreshTopics: async () => {
+        if (this.topicRefresh === 'works') this.unpolledTopics.clear()
+        return this.topicRefresh !== 'fails'
+      },
       refreshTopicConfigs: async topicId => this.onConfigRefresh?.(topicId),
       refreshAcls: async () => {},
       conditions: () => [],

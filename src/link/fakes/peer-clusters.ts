@@ -85,7 +85,8 @@ export class PeerCluster {
 
   async link(name = 'twin', configs: Record<string, string> = {}, validateLink = true): Promise<void> {
     const { clusterId: remoteClusterId } = this.#remote().cluster
-    const request = { ...linkRequest(name, { 'link.mode': 'BIDIRECTIONAL', ...configs }), remoteClusterId }
+    const named = configs['link.mode'] === 'DESTINATION' ? { sourceClusterId: remoteClusterId } : { remoteClusterId }
+    const request = { ...linkRequest(name, { 'link.mode': 'BIDIRECTIONAL', ...configs }), ...named }
     await this.engine.createLink(request, { validateOnly: false, validateLink })
   }
 

@@ -151,8 +151,11 @@ export interface Destination {
   readonly isStandalone: boolean
   /** Present if the destination cannot leave an offset gap. */
   readonly fillers?: Fillers | undefined
-  /** Learns of topics that clients have deleted or created, unless the node learns that at once. Never rejects. */
-  refreshTopics(): Promise<void>
+  /**
+   * Learns of topics that clients have deleted or created, unless the node learns that at once. Never rejects: the
+   * result is false if the topics could not be listed.
+   */
+  refreshTopics(): Promise<boolean>
   /**
    * Learns of changes that other administrators have made to a topic's configs. Rejects if the configs cannot be read.
    * Concurrent calls share a request.

@@ -26,7 +26,10 @@ async function linked(t: TestContext) {
       ...destination,
       needsOverride: () => true,
       topic: name => outdated.get(name) ?? destination.topic(name),
-      refreshTopics: async () => outdated.clear(),
+      refreshTopics: async () => {
+        outdated.clear()
+        return true
+      },
       fence: destination.fence && { ...destination.fence, follow, deniedWriters: () => adapter.denied ?? [] },
       conditions: (mirror?: unknown) => condition('VISIBLE_FILLERS', mirror !== undefined && adapter.fillers),
       fillers: { needConsent: false, accept: async () => {} },

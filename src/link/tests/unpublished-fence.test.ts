@@ -1,7 +1,7 @@
 /** A cluster can have its write fence before it has published that. Its peer must not copy the fence. */
 
 import { deepEqual, equal } from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { aclsOf, parse } from '../fakes/acl-notation.ts'
 import { mirrorRequest } from '../fakes/engine-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
@@ -28,17 +28,42 @@ test("neither config sync nor a failover copies the retention of the source's fe
   equal(retentionAt(west), '5000')
 })
 
-test("ACL sync does not copy the peer's fence to a new topic that the node has not polled yet", async t => {
+const FENCE = parse('DENY * WRITE TOPIC orders')
+
+/** East has the new topic `orders`, which its node has not polled yet. West has fenced a mirror of it. */
+async function fencedAtWest(t: TestContext, mode = 'BIDIRECTIONAL'): Promise<PeerFixture> {
   const fixture = new PeerFixture()
   t.after(() => fixture.stop())
   const { east, west } = fixture
   for (const side of [east, west]) side.showsAcls = true
-  await fixture.start({ 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' })
+  const filters = '{"aclFilters":[{"resourceFilter":{}}]}'
+  await fixture.start({ 'link.mode': mode, 'acl.sync.enable': 'true', 'acl.filters': filters })
   await fixture.pass(6000, 1000)
   east.cluster.addTopic('orders', 1)
   east.cluster.unpolledTopics.add('orders')
-  const ofOperator = parse('DENY * WRITE TOPIC only-at-west')
-  west.cluster.changeAcls(() => [parse('DENY * WRITE TOPIC orders'), ofOperator])
-  await fixture.pass(6000, 1000)
-  deepEqual(aclsOf(east.cluster), [ofOperator])
-})
+  west.cluster.changeAcls(() => [FENCE])
+  return fixture
+}
+
+for (const mode of ['BIDIRECTIONAL', 'DESTINATION'])
+  test(`ACL sync between two ${mode} links does not copy a fence to a topic that the node has not polled`, async t => {
+    const fixture = await fencedAtWest(t, mode)
+    const ofOperator = parse('DENY * WRITE TOPIC only-at-west')
+    fixture.west.cluster.changeAcls(acls => [...acls, ofOperator])
+    await fixture.pass(16_000, 1000)
+    deepEqual(aclsOf(fixture.east.cluster), [ofOperator])
+  })
+
+for (const [topicRefresh, ms] of [
+  ['fails', 30_000],
+  ['lags', 5000],
+] as const)
+  test(`ACL sync does not copy a fence while the listing of the topics ${topicRefresh}`, async t => {
+    const fixture = await fencedAtWest(t)
+    const { cluster } = fixture.east
+    cluster.topicRefresh = topicRefresh
+    await fixture.pass(ms, 1000)
+    cluster.topicRefresh = 'works'
+    await fixture.pass(16_000, 1000)
+    deepEqual(aclsOf(cluster), [])
+  })

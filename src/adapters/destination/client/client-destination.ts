@@ -214,7 +214,11 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     reverseLimits: () => takeover.reverseLimits(),
     missingPermissions: names => missingAsStandby({ ...parts, missingOnGroups }, names),
     // A cluster that does not respond shows in `conditions`.
-    refreshTopics: () => cache.topics.poll([]).catch(() => {}),
+    refreshTopics: () =>
+      cache.topics.poll([]).then(
+        () => true,
+        () => false,
+      ),
     async refreshTopicConfigs(topicId) {
       const topic = cache.topicById(topicId)
       const unreadable = topic && (await cache.configs.loadOrReason(topic))

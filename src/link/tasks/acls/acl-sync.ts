@@ -22,7 +22,7 @@ import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcl
 import { forgetCommon, lockstepPrincipals, portions, recordCommon, wasCommonAcl } from './known-acls.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
-import { hasFenceShape } from './unpublished-fences.ts'
+import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
 import {
   type AclDirection,
@@ -63,7 +63,7 @@ export interface AclSyncParts
   readonly sides: () => PrimarySides
   /** Called with the source's ACLs. */
   readonly fencesAtSource: (acls: readonly AclBinding[]) => Promise<FenceOf>
-  readonly mayBeUnpublishedFence: (acl: AclBinding) => boolean
+  readonly mayBeUnpublishedFence: UnpublishedFences
   /** Kept from round to round. */
   readonly refusals: AclRefusals
   readonly lastRound: LastRound
@@ -88,22 +88,23 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
   const present = new Set(here.acls.map(aclText))
   const last = { ...parts.lastRound }
+  const isNew = (acl: AclBinding): boolean => !last.there.has(aclText(acl))
   const inFlight = inFlightAcls(parts, present)
   Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: new Set(present), inFlight })
   const isHere = (acl: AclBinding): boolean =>
     present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')
   // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
   const mayBeFence = (acl: AclBinding): boolean =>
-    (isDeny(acl) || acl.principal === 'User:*') && parts.mayBeUnpublishedFence(acl)
+    (isDeny(acl) || acl.principal === 'User:*') && parts.mayBeUnpublishedFence(acl, isNew(acl))
   await recordCommon(
     parts,
     unfenced.filter(acl => isHere(acl) && isInScope(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
   )
   await followDeletions(parts, facts, { there: there.acls, here: here.acls })
   return await reconcile(parts, {
-    atSource: unfenced.filter(acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl)),
+    atSource: unfenced.filter(acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl, isNew(acl))),
     present,
-    direction: aclDirection({ ...facts, sides: parts.sides() }, acl => !last.there.has(aclText(acl))),
+    direction: aclDirection({ ...facts, sides: parts.sides() }, isNew),
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
     // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
@@ -172,15 +173,15 @@ async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promis
  * may be the peer's fence on the mirror of a new topic, and its copy would keep the producers out.
  */
 async function destinationAcls(
-  { destination, filters }: AclSyncParts,
+  { destination, filters, mayBeUnpublishedFence }: AclSyncParts,
   atSource: readonly AclBinding[],
 ): Promise<ClusterAcls> {
   const known = destination.acls()
   if (known.kind !== 'acls') return known
   const missing = without(atSource, known.acls).filter(acl => isAclSelected(filters, acl))
   if (missing.length === 0) return known
-  if (missing.some(acl => hasFenceShape(acl, true) && !destination.topic(acl.resourceName)))
-    await destination.refreshTopics()
+  const needsTopics = missing.some(acl => !destination.topic(acl.resourceName) && mayBeUnpublishedFence(acl, true))
+  if (needsTopics && !(await destination.refreshTopics())) throw new Error("this cluster's topics could not be listed")
   await destination.refreshAcls()
   return destination.acls()
 }

@@ -9,6 +9,6 @@ test('a peer whose first publication is incomplete may be in client mode', () =>
   const desired = { link: () => ({ mode: 'BIDIRECTIONAL' }), ownsAcl: () => false, mirror: () => undefined }
   const parts = { desired, destination: { topic: (name: string) => ({ name }) } }
   const mayBeFence = unpublishedFences(parts as never, 'id' as never, { kind: 'read', contents: new StatusContents() })
-  equal(mayBeFence(parse('DENY app WRITE TOPIC orders')), true)
-  equal(mayBeFence(parse('ALLOW app WRITE TOPIC orders')), false)
+  equal(mayBeFence(parse('DENY app WRITE TOPIC orders'), false), true)
+  equal(mayBeFence(parse('ALLOW app WRITE TOPIC orders'), false), false)
 })
