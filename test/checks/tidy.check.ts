@@ -236,7 +236,9 @@ test('there are no import cycles', () => {
 
 test('every property is awaited, or its test would end before it has run', () => {
   deepStrictEqual(
-    tree.filter(({ text }) => /(?<!await |return |=>\s+)\bfc\.(assert|check)\(/.test(text)).map(({ path }) => path),
+    tree
+      .filter(({ text }) => /(?<!await |return |', \(\) => )\bfc\.(assert|check)\(/.test(text))
+      .map(({ path }) => path),
     [],
   )
 })

@@ -205,12 +205,14 @@ export class FailbackCycle {
       (await east.side.describe(topic)).partitions.reduce((sum, { highWatermark }) => sum + highWatermark, 0)
     // East's coordinator aborts the transaction that was left open in each partition when it times out, although its
     // records are gone. That marker can arrive between the dumps of two copies, so only a log that grew is compared again.
-    for (let lateMarkers = 0; ; lateMarkers++) {
+    const sizeMax = (await size()) + PARTITIONS.length
+    for (;;) {
       const before = await size()
       try {
         return await compare()
       } catch (error) {
-        if (lateMarkers === PARTITIONS.length || (await size()) !== before + 1) throw error
+        const after = await size()
+        if (after <= before || after > sizeMax) throw error
       }
     }
   }
