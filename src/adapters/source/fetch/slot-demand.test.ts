@@ -38,16 +38,32 @@ test('rare rounds, one busy slot and few partitions keep their slots', () => {
   equal(Object.assign(new Source(), { partitions: 8 }).rounds(500), false)
 })
 
-test('a backlog spreads the partitions for a minute and then for longer, and a short stall does not', () => {
+test('a backlog spreads the partitions for ten seconds and then for longer, and a short stall does not', () => {
   const source = new Source()
   source.rounds(500)
   equal(source.rounds(20, { isFull: true }), true)
   source.rounds(1)
-  for (const seconds of [60, 120]) {
+  for (const seconds of [10, 20, 40]) {
     equal(source.rounds(110, { isFull: true }), false)
     equal(source.rounds(200 * (seconds - 5)), false)
     equal(source.rounds(1500), true)
   }
+})
+
+test('rare backlogs do not add up to a long spread', () => {
+  const source = new Source()
+  for (let backlog = 0; backlog < 8; backlog++) {
+    equal(source.rounds(200 * 180), true)
+    equal(source.rounds(110, { isFull: true }), false)
+    equal(source.rounds(200 * 12), true)
+  }
+})
+
+test('a distant broker that is slow for a second keeps the shared slot', () => {
+  const source = new Source()
+  const live = { roundTripMs: 50, everyMs: 15, bytes: 60_000, tookMs: 55 }
+  equal(source.rounds(500, live), true)
+  equal(source.rounds(6, { ...live, everyMs: 200, bytes: 240_000, tookMs: 200 }), true)
 })
 
 test('only a shared slot pauses, for at most 5 ms, and not after a round with one partition', () => {
@@ -65,6 +81,6 @@ test('a distant source shares a slot without a pause, until the responses outgro
     equal(source.rounds(500, live), true)
     equal(source.demand.paceMs({ partitions: 400, roundTripMs } as Round), 0)
     equal(source.rounds(50, { ...live, bytes: 500, tookMs: 4 * roundTripMs }), true)
-    equal(source.rounds(50, { ...live, tookMs: 4 * roundTripMs }), false)
+    equal(source.rounds(12, { ...live, everyMs: 4 * roundTripMs, tookMs: 4 * roundTripMs }), false)
   }
 })

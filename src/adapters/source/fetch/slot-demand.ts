@@ -11,6 +11,8 @@ const WINDOW_BYTES_MIN = 100 * 1024
 /** So many full responses in a row, over so long a time, are a backlog, and not the end of a short stall. */
 const FULL_ROUNDS_MAX = 3
 const FULL_MS_MAX = 500
+/** A busy broker is slow for a moment, which looks like a small TCP window. */
+const SLOW_MS_MAX = 2000
 const PERIOD_MS = 2000
 /** Fewer rounds cost little. A partition that moves also waits for the end of a poll, which is short only in a busy slot. */
 const ROUNDS_MIN = 100
@@ -21,8 +23,10 @@ const BUSIEST_SHARE_MAX = 0.6
 /** Fewer partitions seldom have data at the same time. */
 const PARTITIONS_MIN = 32
 /** Keeps regular bursts from moving the partitions back and forth. It doubles each time that sharing ends. */
-const SPREAD_MS_MIN = 60_000
+const SPREAD_MS_MIN = 10_000
 const SPREAD_MS_MAX = 15 * 60_000
+/** After sharing for this long, the doubling starts again. Spread partitions cost almost twice the CPU time. */
+const SETTLED_MS = 2 * 60_000
 
 const PACE_MS_MAX = 5
 
@@ -45,6 +49,7 @@ export class SlotDemand {
   #periodEndMs = 0
   #fullRounds = 0
   #fullSinceMs = 0
+  #sharedSinceMs = 0
   #spreadMs = SPREAD_MS_MIN / 2
   /** By slot, in this period. */
   readonly #rounds = new Map<object, number>()
@@ -69,8 +74,10 @@ export class SlotDemand {
     const isFull = round.isFull || fillsConnection(round)
     this.#fullRounds = isFull ? this.#fullRounds + 1 : 0
     if (this.#fullRounds === 1) this.#fullSinceMs = atMs
-    if (this.#fullRounds >= FULL_ROUNDS_MAX && atMs - this.#fullSinceMs >= FULL_MS_MAX) {
-      if (this.#isShared) this.#spreadMs = Math.min(SPREAD_MS_MAX, 2 * this.#spreadMs)
+    if (this.#fullRounds >= FULL_ROUNDS_MAX && atMs - this.#fullSinceMs >= (round.isFull ? FULL_MS_MAX : SLOW_MS_MAX)) {
+      if (this.#isShared)
+        this.#spreadMs =
+          atMs - this.#sharedSinceMs >= SETTLED_MS ? SPREAD_MS_MIN : Math.min(SPREAD_MS_MAX, 2 * this.#spreadMs)
       this.#isShared = false
       this.#rounds.clear()
       this.#periodEndMs = atMs + this.#spreadMs
@@ -83,6 +90,7 @@ export class SlotDemand {
         all >= Math.min(ROUNDS_MIN, (BUSY_SLOTS_MIN * PERIOD_MS) / roundTripMs) &&
         Math.max(...counts) <= BUSIEST_SHARE_MAX * all &&
         partitions() >= PARTITIONS_MIN
+      this.#sharedSinceMs = atMs
       this.#rounds.clear()
       this.#periodEndMs = atMs + PERIOD_MS
     }
