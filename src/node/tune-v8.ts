@@ -14,11 +14,13 @@ const COLLECTOR = [
 /** The data path is a deep chain of small functions. */
 const INLINING = ['--max-inlined-bytecode-size=900', '--max-inlined-bytecode-size-cumulative=2500']
 
-/** With a distant source, some code runs only 20 times a second. By default, it would be optimized after many minutes. */
+/**
+ * With a distant source, some code runs only 20 times a second. By default, it would be optimized after many minutes.
+ * TurboFan keeps its threshold, because compiling the periodic tasks with it costs more than it saves.
+ */
 const EARLY_OPTIMIZATION = [
   '--invocation-count-for-maglev=40',
   '--invocation-count-for-maglev-with-delay=60',
-  '--invocation-count-for-turbofan=300',
   '--minimum-invocations-after-ic-update=50',
 ]
 /** The code of the start does not run again. */
@@ -31,6 +33,9 @@ export function tuneV8(): void {
   setFlags([...COLLECTOR, ...INLINING])
   setTimeout(setFlags, START_MS, EARLY_OPTIMIZATION).unref()
   limitYoungGeneration()
+  // Node defines these with getters, which optimized code must call for every use.
+  for (const name of ['Buffer', 'performance', 'process'] as const)
+    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true })
 }
 
 /** V8 takes a size limit only from the command line. It reads the factor of growth whenever it grows. */

@@ -1,4 +1,5 @@
 /** Moves records into batches of another size at about the speed of a copy: it makes no object for a record. */
+import { keepShape } from '../../../core/kept-shapes.ts'
 import type { BatchHeader } from './batch-header.ts'
 import { at, HEADER_BYTES } from './batch-layout.ts'
 import { writeHeader } from './build-batch.ts'
@@ -161,3 +162,6 @@ class Packer {
     this.#count = 0
   }
 }
+
+keepShape(new Reader(NOTHING))
+keepShape(new Packer(0n, 0, { batchBytesMax: 0, allocate: Buffer.allocUnsafe }))

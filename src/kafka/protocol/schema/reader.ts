@@ -2,6 +2,7 @@
  * Bounds-checked reading of Kafka's primitive encodings from a Buffer; called by compiled decoders and by hand-written
  * record frames.
  */
+import { keepShape } from '../../../core/kept-shapes.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { DecodeError, type DecodeFailure } from './codec-errors.ts'
 import { uuidAt } from './recent-uuids.ts'
@@ -245,3 +246,5 @@ export class Reader {
     return length === 0 ? '' : this.#buffer.toString('utf8', at, at + length)
   }
 }
+
+keepShape(new Reader(EMPTY_BYTES))

@@ -1,4 +1,5 @@
 /** Growing output for Kafka's primitive encodings; called by compiled encoders and by hand-written record frames. */
+import { keepShape } from '../../../core/kept-shapes.ts'
 import { EncodeError } from './codec-errors.ts'
 import { writeUuid } from './recent-uuids.ts'
 
@@ -79,7 +80,8 @@ export class Writer {
     if (isChunk) this.#closeChunk()
     const pending = this.#position - this.#start
     if (this.#chunkedBytes + pending + size > TOTAL_BYTES_MAX) throw refuse(size, 'a number of bytes that fits')
-    const wanted = isChunk ? Math.max(CHUNK_BYTES_MIN, this.#buffer.length * 1.25) : this.#buffer.length * 2
+    const growth = this.#buffer.length < CHUNK_BYTES_MIN ? 8 : 2
+    const wanted = isChunk ? Math.max(CHUNK_BYTES_MIN, this.#buffer.length * 1.25) : this.#buffer.length * growth
     const bigger = Buffer.allocUnsafe(Math.max(pending + size, Math.min(Math.floor(wanted), TOTAL_BYTES_MAX)))
     this.#buffer.copy(bigger, 0, this.#start, this.#position)
     this.#buffer = bigger
@@ -237,3 +239,5 @@ export class Writer {
     this.#buffer.write(value, at, bytes, 'utf8')
   }
 }
+
+keepShape(new Writer())

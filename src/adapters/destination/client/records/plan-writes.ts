@@ -3,6 +3,7 @@
  * Pure.
  */
 import assert from 'node:assert/strict'
+import { keepShape } from '../../../../core/kept-shapes.ts'
 import type { BatchCursor } from '../../../../kafka/protocol/batches/batch-cursor.ts'
 import { sharedCursor } from '../../../../kafka/protocol/batches/batch-cursor.ts'
 import {
@@ -165,3 +166,5 @@ class Plan {
     else this.#writes = [write]
   }
 }
+
+keepShape(new Plan({ fromOffset: 0, batchBytesMax: 0 }))
