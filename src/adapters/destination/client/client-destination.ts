@@ -297,6 +297,7 @@ function writerTopics({ cache, fence, members: { membership } }: Parts): WriterT
     refresh: topicId => cache.refresh(topicId),
     idAt: (brokerId, topic) => cache.topics.idAt(brokerId, topic),
     config: (topicId, key) => cache.config(topicId, key)?.value,
+    configsVersion: () => cache.configsVersion,
     denialOf: topicId => fence.acls.denialOf(cache.topicById(topicId)?.name ?? ''),
     reloadConfigs: async topicId => await cache.configs.loadOrReason(cache.requireTopic(topicId)),
     async suspendCompaction(topicId, partition) {

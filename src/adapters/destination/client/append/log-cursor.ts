@@ -116,10 +116,15 @@ export class LogCursor {
   readonly #options: LogCursorOptions
   readonly #late: LateRequests
   #tenureId: number | undefined
+  /** The `tenuresVersion` in which that tenure was last found current. */
+  #ownerIn = -1
   #isWriting = false
   /** Set if `drain` waits. */
   #written: PromiseWithResolvers<void> | undefined
   #position: Position = { kind: 'unknown' }
+  /** Of that position. Every append reads them several times. */
+  #target: Target | undefined
+  #isProvisional = false
   /** The log end at the last known position, or -1. */
   #end = -1
   #producerId: bigint | undefined
@@ -146,7 +151,7 @@ export class LogCursor {
   }
 
   get isLocated(): boolean {
-    return 'target' in this.#position && this.#isOwner()
+    return this.#target !== undefined && this.#isOwner()
   }
 
   /** True if `load` and `locate` would do nothing. */
@@ -156,7 +161,7 @@ export class LogCursor {
 
   /** A Produce request has no leader epoch, so it can succeed at a leader that has restarted since the position was read. */
   get hasNewEpoch(): boolean {
-    return 'target' in this.#position && this.log.routeEpoch > this.#position.target.leaderEpoch
+    return this.#target !== undefined && this.log.routeEpoch > this.#target.leaderEpoch
   }
 
   get leader(): number {
@@ -170,7 +175,7 @@ export class LogCursor {
 
   /** True if no late request can arrive, and none can have arrived since the position was read. */
   get isSettled(): boolean {
-    return this.lateMs === 0 && this.#position.kind !== 'provisional'
+    return this.lateMs === 0 && !this.#isProvisional
   }
 
   /** The offset after the last one that was mirrored. */
@@ -207,7 +212,7 @@ export class LogCursor {
   }
 
   forgetPosition(): void {
-    if ('target' in this.#position) this.#position = { kind: 'unknown' }
+    if (this.#target) this.#take({ kind: 'unknown' })
   }
 
   /** Begins a new tenure, if there is one, with current facts and no position. */
@@ -228,6 +233,7 @@ export class LogCursor {
     // A node stores the producer id before its first write, and checks its lease after that.
     if (!tenure.isClean && this.facts.get('producer')) this.#late.inherit(oldLeaseEndMs)
     this.#tenureId = tenure.id
+    this.#ownerIn = -1
     this.interruptions++
     this.forgetPosition()
   }
@@ -270,7 +276,7 @@ export class LogCursor {
     this.#lastTimestamp = Number(producer?.lastTimestamp ?? -1)
     this.#producers = producers
     this.#end = logEndOffset
-    this.#position = { kind, target }
+    this.#take({ kind, target })
     this.permit()
     if (this.#isOutdated()) await this.locate()
   }
@@ -468,7 +474,7 @@ export class LogCursor {
           'client has written to the partition, or a delayed marker has arrived',
       )
     if (logEnd !== offset + count || (bytes && [...batchesIn(bytes)].filter(isControl).length !== count)) return
-    this.#position = position
+    this.#take(position)
     this.#advance(logEnd)
   }
 
@@ -534,7 +540,13 @@ export class LogCursor {
   }
 
   #markUnconfirmed({ leaderEpoch }: Target): void {
-    this.#position = { kind: 'unconfirmed', leaderEpoch }
+    this.#take({ kind: 'unconfirmed', leaderEpoch })
+  }
+
+  #take(position: Position): void {
+    this.#position = position
+    this.#target = 'target' in position ? position.target : undefined
+    this.#isProvisional = position.kind === 'provisional'
   }
 
   #advance(logEndOffset: number): void {
@@ -579,17 +591,22 @@ export class LogCursor {
   }
 
   #isOutdated(): boolean {
-    return this.#position.kind === 'provisional' && this.lateMs === 0
+    return this.#isProvisional && this.lateMs === 0
   }
 
   #isOwner(): boolean {
-    const tenure = this.#options.membership.tenureOf(this.log.topicId, this.log.partition)
-    return tenure !== undefined && tenure.id === this.#tenureId
+    const { membership } = this.#options
+    const version = membership.tenuresVersion()
+    if (version === this.#ownerIn) return true
+    const tenure = membership.tenureOf(this.log.topicId, this.log.partition)
+    if (tenure === undefined || tenure.id !== this.#tenureId) return false
+    this.#ownerIn = version
+    return true
   }
 
   #located(): Target {
-    if (!('target' in this.#position)) throw new Error('the log end must be read again')
-    return this.#position.target
+    if (!this.#target) throw new Error('the log end must be read again')
+    return this.#target
   }
 }
 

@@ -90,6 +90,9 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   #codec: 'gzip' | undefined
   /** The log end at the last poll. */
   #polledEnd = -1
+  /** `max.message.bytes`, and the `configsVersion` in which it was read. */
+  #bytesMax = 0
+  #bytesMaxIn = -1
   #refusedSinceMs: number | undefined
   #heldBack: { readonly offset: number; readonly untilMs: number } | undefined
 
@@ -595,6 +598,9 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
   }
 
   #batchBytesMax(): number {
-    return Number(this.#options.topics.config(this.#cursor.log.topicId, 'max.message.bytes') ?? BATCH_BYTES_DEFAULT)
+    const version = this.#options.topics.configsVersion()
+    if (version !== this.#bytesMaxIn) this.#bytesMax = Number(this.#config('max.message.bytes') ?? BATCH_BYTES_DEFAULT)
+    this.#bytesMaxIn = version
+    return this.#bytesMax
   }
 }

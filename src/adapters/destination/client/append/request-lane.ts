@@ -101,7 +101,7 @@ export class RequestLane<Item, Result> {
     this.#connection?.close()
   }
 
-  get #isCautious(): boolean {
+  #isCautious(): boolean {
     return this.#timing.clock.monotonicMs() < this.#mutedUntilMs + CAUTION_MS
   }
 
@@ -111,7 +111,7 @@ export class RequestLane<Item, Result> {
     // The calls of this turn of the event loop share a request.
     await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))
     try {
-      while (this.#queued.length > 0 && this.#inFlight < (this.#isCautious ? 1 : this.#api.inFlightMax)) {
+      while (this.#queued.length > 0 && this.#inFlight < (this.#isCautious() ? 1 : this.#api.inFlightMax)) {
         const connection = this.#connection
         const mutedMs = this.#mutedUntilMs - this.#timing.clock.monotonicMs()
         if (this.#isClosed) throw new Error('the node is stopping')
@@ -142,7 +142,7 @@ export class RequestLane<Item, Result> {
 
   #takeRequest(): Call<Item, Result>[] {
     const { keyOf, sizeOf } = this.#api
-    const sizeMax = this.#api.sizeMax * (this.#isCautious ? CAUTIOUS_SIZE_SHARE : 1)
+    const sizeMax = this.#api.sizeMax * (this.#isCautious() ? CAUTIOUS_SIZE_SHARE : 1)
     const taken: Call<Item, Result>[] = []
     const keys = new Set<string>()
     let size = 0

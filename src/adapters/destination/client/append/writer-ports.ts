@@ -27,7 +27,7 @@ export interface WriterClient {
   }
 }
 
-export type WriterMembership = Pick<Membership, 'leaseMs' | 'hasLease' | 'tenureOf'>
+export type WriterMembership = Pick<Membership, 'leaseMs' | 'hasLease' | 'tenureOf' | 'tenuresVersion'>
 
 export type WriterStore = Pick<Store, 'get' | 'version' | 'put' | 'refresh'>
 
@@ -50,6 +50,8 @@ export interface WriterTopics {
   idAt(brokerId: number, topic: string): Promise<Uuid | undefined>
   /** The effective value of a topic config. */
   config(topicId: Uuid, key: string): string | null | undefined
+  /** Changes whenever a result of `config` may. Never negative. */
+  configsVersion(): number
   /** Names a DENY that keeps the nodes from writing the topic, with the remedy. */
   denialOf(topicId: Uuid): string | undefined
   /** Resolves when `config` shows what the cluster has now. */

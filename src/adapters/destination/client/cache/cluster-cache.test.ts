@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '../../../../core/async/clock.ts'
 import { ConnectionError } from '../../../../kafka/network/connection-error.ts'
+import { buildBatch } from '../../../../kafka/protocol/batches/build-batch.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
 import { MetadataApi, type MetadataResponse } from '../../../../kafka/protocol/messages/03-metadata.ts'
 import { CreateTopicsApi } from '../../../../kafka/protocol/messages/19-create-topics.ts'
@@ -311,4 +312,27 @@ test('a node starts without Describe on the cluster, where Kafka does not respon
     },
   )
   equal((await bench.open()).hasLogin?.('app'), false)
+})
+
+test('a writer follows max.message.bytes, whichever node changes it', async t => {
+  const bench = await ClientBench.start(t)
+  const [writing, other] = [await bench.open(), await bench.open()]
+  const topicId = await createMirror(writing, 'orders')
+  const log = await writing.appender.open(topicId, 0)
+  const append = async (bytes: number) => {
+    const offset = log.state().logEndOffset
+    const records = [{ timestamp: BigInt(Date.now()), key: null, value: Buffer.alloc(bytes) }]
+    const result = await log.append(buildBatch({ baseOffset: offset, records }), { expectedEndOffset: offset })
+    return result.kind === 'fatal' ? /max.message.bytes is (\d+)/.exec(result.reason)?.[1] : result.kind
+  }
+  const limit = (destination: typeof other, bytes: number) =>
+    destination.alterTopicConfigs(topicId, new Map([['max.message.bytes', String(bytes)]]))
+  equal(await append(1000), 'appended')
+  await limit(writing, 100_000)
+  const own = writing.topicConfig(topicId, 'max.message.bytes')?.value
+  equal(await append(200_000), own)
+  await other.poll()
+  await limit(other, 300_000)
+  await writing.poll()
+  equal(await append(200_000), 'appended')
 })

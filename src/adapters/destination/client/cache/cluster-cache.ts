@@ -53,6 +53,7 @@ export class ClusterCache {
   readonly #remembered: StoredValues<Omit<DestinationTopic, 'topicId'>>
   #facts: ClusterFacts
   #factsAtMs: number
+  #factsReads = 0
   #polledAtMs: number
   #listener: ClusterCacheListener | undefined
   #timer: Timer | undefined
@@ -128,6 +129,11 @@ export class ClusterCache {
     return { value: overrides.get(key) ?? inherited, overridden: overrides.has(key), inherited }
   }
 
+  /** Changes whenever a result of `config` may. */
+  get configsVersion(): number {
+    return this.configs.version + this.#factsReads
+  }
+
   staleReason(): string | undefined {
     const ageMs = this.#options.clock.monotonicMs() - this.#polledAtMs
     if (ageMs < STALE_MS + this.#periodMs()) return undefined
@@ -171,6 +177,7 @@ export class ClusterCache {
     if (this.#polledAtMs - this.#factsAtMs >= FACTS_MS) {
       this.#facts = await readClusterFacts(this.#options)
       this.#factsAtMs = clock.monotonicMs()
+      this.#factsReads++
     }
     await Promise.all(remembered.filter(({ topicId }) => this.topics.isDeleted(topicId)).map(this.#forget))
   }

@@ -48,6 +48,7 @@ export class ConfigCache {
   readonly #overrides = new Map<Uuid, Overrides | undefined>()
   readonly #orders = new Map<Uuid, Order>()
   #ticks = 0
+  #version = 0
   /** The topics whose overrides a read has found changed since the last poll. */
   readonly #changed = new Set<Uuid>()
   readonly #loads = new Batcher<Topic, number>(topics => this.#read(topics), { itemsMax: TOPICS_PER_REQUEST })
@@ -67,6 +68,11 @@ export class ConfigCache {
     })
   }
 
+  /** Grows whenever a result of `of` changes. */
+  get version(): number {
+    return this.#version
+  }
+
   /** Undefined if they are unknown. */
   of(topicId: Uuid): Overrides | undefined {
     return this.#overrides.get(topicId)
@@ -79,14 +85,14 @@ export class ConfigCache {
   }
 
   created(topicId: Uuid, overrides: Overrides): void {
-    this.#overrides.set(topicId, overrides)
+    this.#keep(topicId, overrides)
     this.#orderOf(topicId).changedAt = ++this.#ticks
   }
 
   /** `topics` are all that exist. Resolves to those whose overrides have changed. */
   async poll(topics: readonly Topic[]): Promise<Uuid[]> {
     const byId = new Map(topics.map(topic => [topic.topicId, topic]))
-    for (const topicId of this.#overrides.keys()) if (!byId.has(topicId)) this.#overrides.delete(topicId)
+    for (const topicId of this.#overrides.keys()) if (!byId.has(topicId)) this.#forget(topicId)
     for (const [topicId, { changes }] of this.#orders)
       if (!byId.has(topicId) && changes.size === 0) this.#orders.delete(topicId)
     const oldest = [...this.#overrides.keys().take(TOPICS_PER_REQUEST)].flatMap(topicId => byId.get(topicId) ?? [])
@@ -133,10 +139,22 @@ export class ConfigCache {
       if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) order.errorCode = errorCode || undefined
       const found = errorCode === ErrorCode.NONE ? overridesOf(configs) : known
       this.#overrides.delete(topicId)
-      this.#overrides.set(topicId, found)
+      if (known && found?.size === known.size && [...found].every(([key, value]) => known.get(key) === value))
+        this.#overrides.set(topicId, known)
+      else this.#keep(topicId, found)
       if (known && found && (known.size !== found.size || !shows(found, known))) this.#changed.add(topicId)
       return errorCode
     })
+  }
+
+  #keep(topicId: Uuid, overrides: Overrides | undefined): void {
+    this.#overrides.set(topicId, overrides)
+    this.#version++
+  }
+
+  #forget(topicId: Uuid): void {
+    this.#overrides.delete(topicId)
+    this.#version++
   }
 
   #orderOf(topicId: Uuid): Order {
@@ -163,7 +181,7 @@ export class ConfigCache {
       const result = await this.#alter({ name, changes })
       if (result.errorCode !== ErrorCode.NONE) return { ...result, behind: [] }
       const known = this.#overrides.get(topicId)
-      if (known) this.#overrides.set(topicId, applied(known, changes))
+      if (known) this.#keep(topicId, applied(known, changes))
       const behind = await this.#propagation.confirm(id =>
         this.#describeAt(id, { name, keys }).then(
           overrides => shows(overrides, changes),

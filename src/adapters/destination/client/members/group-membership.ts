@@ -28,6 +28,7 @@ export class GroupMembership implements Membership, Owners {
   /** By topic id and partition. */
   readonly #tenures = new Map<Uuid, Map<number, Tenure>>()
   #lastTenureId = 0
+  #tenuresVersion = 0
   #incarnation: string = randomUuid()
   #restUrl = ''
   /** The last roster that matched this node's assignment. */
@@ -88,19 +89,24 @@ export class GroupMembership implements Membership, Owners {
     return tenure
   }
 
+  tenuresVersion(): number {
+    return this.#tenuresVersion
+  }
+
   forget(topicId: Uuid): void {
     this.#tenures.delete(topicId)
+    this.#tenuresVersion++
   }
 
   hasLease(): boolean {
     const { group } = this.#options
-    return !this.#isClosing && group.isCurrent && this.#storedAssignmentId === group.assignment?.id
+    return !this.#isClosing() && group.isCurrent && this.#storedAssignmentId === group.assignment?.id
   }
 
   leaseFault(): string | undefined {
     const { group, replica } = this.#options
     if (this.hasLease()) return undefined
-    if (this.#isClosing) return 'this node is stopping'
+    if (this.#isClosing()) return 'this node is stopping'
     if (!group.isCurrent) return group.fault
     const cause = this.#rosterWriter.error?.message ?? replica.readError
     const waiting = `this node is waiting for node ${this.coordinatorId()} to store the list of nodes`
@@ -131,7 +137,7 @@ export class GroupMembership implements Membership, Owners {
       const error = group.error ?? this.#rosterWriter.error
       if (this.hasLease()) leased.resolve()
       else if (error instanceof Refused) leased.reject(error)
-      else if (this.#isClosing) leased.reject(new Error('this node is stopping'))
+      else if (this.#isClosing()) leased.reject(new Error('this node is stopping'))
     })
     this.#restUrl = restUrl
     // Two leases are longer than a session.
@@ -154,7 +160,7 @@ export class GroupMembership implements Membership, Owners {
     if (!mandate || !this.hasLease()) return
     const ended = Promise.withResolvers<void>()
     const unsubscribe = this.onChanged(() => {
-      if (this.#isClosing || (this.hasLease() && group.assignment !== assignment)) ended.resolve()
+      if (this.#isClosing() || (this.hasLease() && group.assignment !== assignment)) ended.resolve()
     })
     this.#rosterWriter.plan(exceptions)
     group.rebalance()
@@ -176,7 +182,7 @@ export class GroupMembership implements Membership, Owners {
     )
   }
 
-  get #isClosing(): boolean {
+  #isClosing(): boolean {
     return this.#closing.signal.aborted
   }
 
@@ -225,6 +231,7 @@ export class GroupMembership implements Membership, Owners {
     if (roster?.sequence === previous?.sequence) return
     this.#rosterSinceMs = this.#options.clock.monotonicMs()
     const isNext = previous !== undefined && roster?.sequence === previous.sequence + 1
+    this.#tenuresVersion++
     if (!isNext) this.#tenures.clear()
     for (const [topicId, ofTopic] of this.#tenures)
       for (const partition of ofTopic.keys()) if (!this.owns(topicId, partition)) ofTopic.delete(partition)

@@ -45,6 +45,7 @@ test('a new node takes its partitions after a drain, and the others keep their t
   const bench = await MembersBench.start(t)
   const first = await bench.join(9)
   const before = tenuresOf(first, partitions)
+  const version = first.membership.tenuresVersion()
   const { term } = first.stateLog.leadership
   const leadershipChanged = t.mock.fn()
   first.stateLog.leadership.onChanged(leadershipChanged)
@@ -64,6 +65,7 @@ test('a new node takes its partitions after a drain, and the others keep their t
   ok(kept.length > 0 && moved.length > 0)
   deepEqual(new Set([...kept, ...moved]), new Set(partitions))
   equal(kept.length + moved.length, partitions.length)
+  notEqual(first.membership.tenuresVersion(), version)
   deepEqual(
     tenuresOf(first, partitions),
     partitions.map(one => (kept.includes(one) ? before[one] : undefined)),
@@ -102,7 +104,9 @@ test('the tenures of a deleted topic are forgotten, and those of other topics st
   const { membership } = await (await MembersBench.start(t)).join(1)
   const otherId = uuidFromBytes(Buffer.alloc(16, 8))
   const [ofDeleted, ofOther] = [membership.tenureOf(topicId, 0), membership.tenureOf(otherId, 0)]
+  const version = membership.tenuresVersion()
   membership.forget(topicId)
+  notEqual(membership.tenuresVersion(), version)
   notEqual(membership.tenureOf(topicId, 0)?.id, ofDeleted?.id)
   equal(membership.tenureOf(otherId, 0), ofOther)
 })

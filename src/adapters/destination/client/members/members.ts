@@ -29,6 +29,8 @@ export interface Membership extends ClusterView {
   owns(topicId: Uuid, partition: number): boolean
   /** A tenure begins only after this node has replayed all state that earlier owners could have seen. */
   tenureOf(topicId: Uuid, partition: number): Tenure | undefined
+  /** Changes whenever a tenure ends. Never negative. */
+  tenuresVersion(): number
   /** Ends the tenures of a deleted topic. */
   forget(topicId: Uuid): void
   /**

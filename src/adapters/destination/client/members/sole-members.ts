@@ -18,6 +18,7 @@ export function soleMembers(
       ownerOf: () => NODE_ID,
       owns: () => true,
       tenureOf: () => tenure,
+      tenuresVersion: () => 0,
       forget: () => {},
       hasLease: () => true,
       leaseFault: () => undefined,

@@ -107,6 +107,7 @@ export class MirrorFixture {
         leaseMs: LEASE_MS,
         hasLease: () => clock.monotonicMs() < node.leaseEndMs,
         tenureOf: () => node.tenure,
+        tenuresVersion: () => node.tenure?.id ?? 0,
       },
       store: this.#store(),
       topics: this.#topics(),
@@ -281,6 +282,8 @@ export class MirrorFixture {
         await sleep(this.clock, Math.max(5, this.describedAtMs - this.clock.monotonicMs()))
         routes = current()
       },
+      // A writer caches only this config.
+      configsVersion: () => this.batchBytesMax,
       denialOf: () => undefined,
       idAt: async () => this.topicId,
       config: (_, key) => {
