@@ -13,7 +13,7 @@ import {
 } from './config-rows.ts'
 import { type ErrorTable, errorFactory, messageOf } from './errors.ts'
 import { fc } from './fakes/fast-check.ts'
-import { offsetFromWire, offsetToWire } from './offset.ts'
+import { numberOfInt64, offsetFromWire, offsetToWire } from './offset.ts'
 import { isUuid, randomUuid, uuidFromBytes, uuidToBytes, uuidToHex, ZERO_UUID } from './uuid.ts'
 
 test('any 16 bytes survive the text form of a uuid', async () => {
@@ -31,6 +31,12 @@ test('a new uuid has 22 characters and never begins with a dash', () => {
   strictEqual(uuidToHex(ZERO_UUID), '00000000-0000-0000-0000-000000000000')
   throws(() => uuidToBytes('short'), /22 characters/)
   strictEqual(isUuid('short'), false)
+})
+
+test('an int64 becomes the number that `Number` gives, on both sides of every power of two', () => {
+  for (let bits = 0n; bits < 63n; bits++)
+    for (const value of [-1n, 0n, 1n].flatMap(step => [2n ** bits + step, step - 2n ** bits]))
+      strictEqual(numberOfInt64(value), Number(value), String(value))
 })
 
 test('an offset beyond 2^53 is refused rather than rounded', () => {

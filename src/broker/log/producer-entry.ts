@@ -50,13 +50,22 @@ export class ProducerEntry {
     this.#enterEpoch(buffer.readInt16BE(position + at.producerEpoch))
     const baseSequence = buffer.readInt32BE(position + at.baseSequence)
     const offsetDelta = cursor.lastOffset - cursor.baseOffset
-    const slot = (this.batches.length === BATCHES_KEPT ? this.batches.shift() : undefined) ?? emptySlot()
+    const slot = this.#newestSlot()
     slot.lastSequence = baseSequence < 0 ? -1 : sequenceAfter(baseSequence, offsetDelta)
     slot.lastOffset = cursor.lastOffset
     slot.offsetDelta = offsetDelta
     slot.timestampHigh = this.timestampHigh = cursor.timestampHigh
     slot.timestampLow = this.timestampLow = cursor.timestampLow
-    this.batches.push(slot)
+  }
+
+  /** Reuses the oldest one if all are taken. `shift` would call V8's runtime. */
+  #newestSlot(): ProducedBatch {
+    const { batches } = this
+    const isFull = batches.length === BATCHES_KEPT
+    const slot = isFull ? (batches[0] as ProducedBatch) : emptySlot()
+    if (isFull) for (let index = 1; index < BATCHES_KEPT; index++) batches[index - 1] = batches[index] as ProducedBatch
+    batches[isFull ? BATCHES_KEPT - 1 : batches.length] = slot
+    return slot
   }
 
   /** Takes over an end-transaction marker. */

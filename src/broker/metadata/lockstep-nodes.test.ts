@@ -5,6 +5,7 @@ import { randomUuid } from '../../core/uuid.ts'
 import {
   isLockstepNode,
   javaBrokers,
+  javaBrokerTest,
   lockstepEndpoint,
   lockstepNode,
   lockstepNodes,
@@ -47,4 +48,20 @@ test('a broker with the listener LOCKSTEP is a Lockstep node, whose REST is ther
   )
   strictEqual(lockstepNode(image, 1), undefined)
   deepStrictEqual(lockstepEndpoint('http://rest.example').port, 80)
+})
+
+test('the test for a Kafka broker follows the registrations of the current image', () => {
+  const imageOf = (...brokers: BrokerImage[]) => ({
+    ...emptyImage('cluster'),
+    brokers: new Map(brokers.map(of => [of.id, of])),
+  })
+  const rest = { ...kafka, name: 'LOCKSTEP' }
+  let image: ReturnType<typeof imageOf> | undefined
+  const isKafkaBroker = javaBrokerTest(() => image)
+  const kafkaBrokers = () => [1, 2, 3].filter(id => isKafkaBroker(id))
+  deepStrictEqual(kafkaBrokers(), [])
+  image = imageOf(broker(1, [kafka]), broker(2, [kafka], true), broker(3, [kafka, rest]))
+  deepStrictEqual(kafkaBrokers(), [1, 2])
+  image = imageOf(broker(2, [kafka, rest]), broker(3, [kafka]))
+  deepStrictEqual(kafkaBrokers(), [3])
 })

@@ -50,6 +50,18 @@ export const isLockstepNode = (image: MetadataImage, brokerId: number): boolean 
 export const isJavaBroker = (image: MetadataImage, brokerId: number): boolean =>
   image.brokers.get(brokerId)?.listeners.has(LOCKSTEP_LISTENER) === false
 
+/** As `isJavaBroker` in the current image, for the data path. It looks at the brokers only when they have changed. */
+export function javaBrokerTest(image: () => MetadataImage | undefined): (brokerId: number) => boolean {
+  let brokers: MetadataImage['brokers'] | undefined
+  let ids: readonly number[] = []
+  return brokerId => {
+    const current = image()
+    if (current?.brokers !== brokers) ids = current ? javaBrokers(current).map(({ id }) => id) : []
+    brokers = current?.brokers
+    return ids.includes(brokerId)
+  }
+}
+
 /** The brokers that are no Lockstep nodes, by ascending id, fenced ones too. */
 export const javaBrokers = (image: MetadataImage): BrokerImage[] =>
   byId(image).filter(({ listeners }) => !listeners.has(LOCKSTEP_LISTENER))

@@ -141,3 +141,20 @@ test('a log that cannot be read answers KAFKA_STORAGE_ERROR and is reported', as
   bench.fs.failWhen = () => undefined
   await bench.close()
 })
+
+test('each watcher of a partition is called until it stops, whichever stops first', async () => {
+  for (const order of ['abc', 'bca', 'cab']) {
+    const bench = new PartitionBench()
+    const partition = await bench.open()
+    const called = new Set<string>()
+    const stops = new Map([...'abc'].map(name => [name, partition.watch(() => called.add(name))]))
+    for (const name of order) {
+      stops.get(name)?.()
+      stops.delete(name)
+      called.clear()
+      await append(bench, partition, data(10))
+      deepStrictEqual([called, partition.waiting], [new Set(stops.keys()), stops.size])
+    }
+    await bench.close()
+  }
+})

@@ -161,7 +161,7 @@ export class Partition extends Replica {
     const { isr, effectiveMinIsr, highWatermark, visibleEnd: logEndOffset } = this
     const { loss } = this
     if (loss !== undefined) return loss
-    if (this.#lacksKafkaBroker) {
+    if (this.#lacksKafkaBroker()) {
       const brokers = this.#outsideIsr.filter(id => this.#context.isKafkaBroker(id))
       const advice = brokers.length > 0 ? this.#remedy(brokers) : 'Reassign the partition to a Kafka broker'
       return `no Kafka broker is in the ISR of ${this.name}. ${advice}`
@@ -285,7 +285,7 @@ export class Partition extends Replica {
   }
 
   /** Lockstep nodes can all be lost at once, so a record that only they have is not committed. */
-  get #lacksKafkaBroker(): boolean {
+  #lacksKafkaBroker(): boolean {
     return this.assignment.replicas.length > 1 && !this.isr.some(this.#context.isKafkaBroker, this.#context)
   }
 
@@ -296,7 +296,7 @@ export class Partition extends Replica {
       // The high watermark must not advance below min.insync.replicas, or an eligible leader replica (KIP-966) could
       // lack committed records.
       this.isr.length >= this.effectiveMinIsr &&
-      !this.#lacksKafkaBroker &&
+      !this.#lacksKafkaBroker() &&
       this.raiseHighWatermark(this.#replicas.end(logEndOffset))
     if (this.highWatermark === logEndOffset) this.#waitingSinceMs = Number.POSITIVE_INFINITY
     else if (hasMoved || this.#waitingSinceMs === Number.POSITIVE_INFINITY) this.#waitingSinceMs = this.#context.nowMs()

@@ -50,7 +50,9 @@ export abstract class Replica {
   protected readonly brokerId: number
   /** A mirror seldom has any. */
   #waiters: OffsetWaiters | undefined
-  readonly #watchers = new Set<PartitionWatcher>()
+  /** Most replicas have at most one watcher, and a set would cost every append two more reads of memory. */
+  #watcher: PartitionWatcher | undefined
+  #otherWatchers: Set<PartitionWatcher> | undefined
   #settings: TopicSettings
   #assignment: PartitionImage
   #highWatermark: number
@@ -157,8 +159,12 @@ export abstract class Replica {
 
   /** Calls `watcher` after every change until the returned function is called. It must not throw. */
   watch(watcher: PartitionWatcher): () => void {
-    this.#watchers.add(watcher)
-    return () => this.#watchers.delete(watcher)
+    if (this.#watcher) this.#otherWatchers = (this.#otherWatchers ?? new Set()).add(watcher)
+    else this.#watcher = watcher
+    return () => {
+      if (this.#watcher === watcher) this.#watcher = undefined
+      if (this.#otherWatchers?.delete(watcher) && this.#otherWatchers.size === 0) this.#otherWatchers = undefined
+    }
   }
 
   /** True if the node is about to stop. Fetches then return without waiting. */
@@ -174,7 +180,7 @@ export abstract class Replica {
 
   /** Fetches waiting on this partition, and appends waiting for its high watermark. */
   get waiting(): number {
-    return this.#watchers.size + (this.#waiters?.size ?? 0)
+    return (this.#watcher ? 1 : 0) + (this.#otherWatchers?.size ?? 0) + (this.#waiters?.size ?? 0)
   }
 
   /** Releases waiting requests, and fails later ones with `reason`. The owner closes the log. */
@@ -214,7 +220,8 @@ export abstract class Replica {
   }
 
   protected changed(): void {
-    for (const watcher of this.#watchers) watcher()
+    this.#watcher?.()
+    if (this.#otherWatchers) for (const watcher of this.#otherWatchers) watcher()
   }
 
   #withinLog(offset: number): number {

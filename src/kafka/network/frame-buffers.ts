@@ -15,6 +15,8 @@ const STEPS_PER_DOUBLING = 8
 
 interface Idle {
   readonly memory: ArrayBuffer
+  /** A copy, because a search reads that of every entry. */
+  readonly byteLength: number
   /** Nobody took it since the last look. */
   stale: boolean
 }
@@ -44,7 +46,7 @@ export class FrameBuffers {
   take(sizeBytes: number): Buffer {
     if (sizeBytes < POOLED_BYTES_MIN) return Buffer.allocUnsafeSlow(sizeBytes)
     const index = this.#idle.findLastIndex(
-      ({ memory: { byteLength } }) => byteLength >= sizeBytes && byteLength <= sizeBytes * CAPACITY_FACTOR_MAX,
+      ({ byteLength }) => byteLength >= sizeBytes && byteLength <= sizeBytes * CAPACITY_FACTOR_MAX,
     )
     const [found] = index < 0 ? [] : this.#idle.splice(index, 1)
     if (found) this.#idleBytes -= found.memory.byteLength
@@ -60,7 +62,7 @@ export class FrameBuffers {
   give(view: Uint8Array): void {
     const memory = view.buffer
     if (!this.#taken.delete(memory) || !(memory instanceof ArrayBuffer)) return
-    this.#idle.push({ memory, stale: false })
+    this.#idle.push({ memory, byteLength: memory.byteLength, stale: false })
     this.#idleBytes += memory.byteLength
     while (this.#idleBytes > this.#idleBytesMax) this.#drop(this.#idle.shift())
     this.#timer ??= this.#clock.after(IDLE_MS, () => this.#dropStale())

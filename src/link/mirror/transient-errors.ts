@@ -86,6 +86,8 @@ export class TransientErrors {
   readonly #since: Map<string, Since>
   /** What is recorded differs from `#since`. */
   #dirty = false
+  /** False only if `#since` is empty. Every response asks. */
+  #mayHaveErrors = true
   readonly #storing = new WakeLoop(() => this.#write())
 
   constructor(id: MirrorId, options: TransientErrorsOptions) {
@@ -112,6 +114,7 @@ export class TransientErrors {
     const since = known ?? { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() }
     if (known === undefined) {
       this.#since.set(error.kind, since)
+      this.#mayHaveErrors = true
       this.#options.fetchWarnings[error.kind].log({ topic: this.#id.mirrorTopic, error: errors[error.kind] })
       await this.#store()
     }
@@ -139,13 +142,14 @@ export class TransientErrors {
 
   /** A successful fetch of this partition clears the errors. */
   onResponse(partition: number): void {
-    if (this.#since.size === 0 && !this.#dirty) return
+    if (!this.#mayHaveErrors && !this.#dirty) return
     for (const kind of [...this.#since.keys()]) {
       // The highest partitions go missing first, so only a response for the last one clears this error.
       if (kind === 'partition-missing' && partition !== this.#options.partitions() - 1) continue
       this.#since.delete(kind)
       this.#dirty = true
     }
+    this.#mayHaveErrors = this.#since.size > 0
     if (this.#dirty) void this.#store()
   }
 

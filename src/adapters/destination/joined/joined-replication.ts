@@ -1,6 +1,11 @@
 /** The link engine's Replication port: replicas from the metadata, and follower positions from the led partitions. */
 
-import { isActiveBroker, isJavaBroker, isLockstepNode } from '../../../broker/metadata/lockstep-nodes.ts'
+import {
+  isActiveBroker,
+  isJavaBroker,
+  isLockstepNode,
+  javaBrokerTest,
+} from '../../../broker/metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../../broker/metadata/metadata-image.ts'
 import type { Partition } from '../../../broker/replica/partition.ts'
 import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
@@ -26,11 +31,12 @@ export function joinedReplication({ image, replicas }: JoinedReplicationOptions)
       throw error
     }
   }
+  const isKafkaBroker = javaBrokerTest(image)
   return {
     replicasOf: (topicId, partition) => replicasOf(image(), topicId, partition),
     brokersEnd(topicId, partition) {
       const found = led(topicId, partition)
-      return found && brokersEnd(image(), found)
+      return found && brokersEnd(found, isKafkaBroker)
     },
     commitBlocker: (topicId, partition) => led(topicId, partition)?.expectedCommitBlocker,
     stateBlocker: () => led(image().topicIds.get(stateTopicName), 0)?.expectedCommitBlocker,
@@ -55,12 +61,12 @@ function replicasOf(image: MetadataImage, topicId: Uuid, partition: number): Par
 }
 
 /** The high watermark counts only while a Kafka broker is in the ISR: the nodes alone may have advanced it. */
-function brokersEnd(image: MetadataImage, partition: LedPartition): number | undefined {
+function brokersEnd(partition: LedPartition, isKafkaBroker: (brokerId: number) => boolean): number | undefined {
   const { assignment, highWatermark } = partition
   let hasInSync = false
-  for (const id of assignment.isr) hasInSync ||= isJavaBroker(image, id)
+  for (const id of assignment.isr) hasInSync ||= isKafkaBroker(id)
   let end = hasInSync ? highWatermark : -1
   for (const id of hasInSync ? assignment.isr : assignment.replicas)
-    if (partition.followerEnd(id) > end && isJavaBroker(image, id)) end = partition.followerEnd(id)
+    if (partition.followerEnd(id) > end && isKafkaBroker(id)) end = partition.followerEnd(id)
   return end < 0 ? undefined : end
 }

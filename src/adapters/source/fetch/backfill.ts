@@ -85,7 +85,7 @@ export class Backfill {
     if (!this.#connections.isAvailable(brokerId)) return false
     this.#window.observeRoundTrip(checkedFor.connection.roundTripMs)
     partition.enter('fetching')
-    partition.seen = undefined
+    partition.seenHighWatermark = undefined
     this.#waiting.set(partition, { partition, route, backlog, brokerId, isolation: this.#context.settings.isolation })
     this.#startTurns()
     return true

@@ -3,7 +3,6 @@ import { Backoff } from '../../../core/async/backoff.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import type { Random } from '../../../core/async/random.ts'
-import type { Mutable } from '../../../core/mutable.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import type { BrokerConnection } from '../../../kafka/network/broker-connection.ts'
 import type { FetchedBatches, FetchSink, SinkDecision } from '../../../link/ports/index.ts'
@@ -26,16 +25,6 @@ export interface Route {
  * - `stopped`: final.
  */
 export type FetchPhase = 'waiting' | 'ready' | 'fetching' | 'delivering' | 'stopped'
-
-/** The source offsets that were last reported to the sink, and when. */
-export interface SeenPositions {
-  /** Of the last response without records. */
-  readonly receivedMs: number
-  readonly highWatermark: number
-  readonly lastStableOffset: number
-  readonly logStartOffset: number
-  readonly leaderEpoch: number
-}
 
 /** The sink's decision, the error that it threw, or undefined if the partition was stopped. */
 export type SinkOutcome = SinkDecision | { readonly failed: unknown } | undefined
@@ -63,15 +52,18 @@ export class PartitionFetch {
   checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
   /** That check compares batches, because epochs are unavailable. */
   comparesBatches = false
-  seen: Mutable<SeenPositions> | undefined
+  /** From the last response that went to the sink. Undefined if the next response must go to it. */
+  seenHighWatermark: number | undefined
+  #seenStableOffset = -1
+  #seenLogStart = -1
+  #seenLeaderEpoch = -1
+  #seenEmptyMs = 0
   /** Set after the sink has accepted a response from a distant source, for the backfill to consider. */
   backlog: Backlog | undefined
   /** True if the last report to the sink was a transient error or a throttle, which any response ends. */
   awaitsResponse = false
   /** When the current call to the sink began, if it has to wait. */
   deliveringSinceMs = 0
-  /** True if the sink's last wait took longer than a round trip. */
-  hasSlowSink = false
   /** Grows when records are discarded because the sink is busy, and falls by one with each call of the sink. */
   discardDebt = 0
   /** The number of the last response that had records for it. */
@@ -126,12 +118,22 @@ export class PartitionFetch {
 
   /** Keeps the offsets of a response that goes to the sink, but not its records. */
   see({ highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs, records }: FetchedBatches): void {
-    this.seen ??= { highWatermark, lastStableOffset, logStartOffset, leaderEpoch, receivedMs }
-    this.seen.highWatermark = highWatermark
-    this.seen.lastStableOffset = lastStableOffset
-    this.seen.logStartOffset = logStartOffset
-    this.seen.leaderEpoch = leaderEpoch
-    if (records.length === 0) this.seen.receivedMs = receivedMs
+    if (records.length === 0 || this.seenHighWatermark === undefined) this.#seenEmptyMs = receivedMs
+    this.seenHighWatermark = highWatermark
+    this.#seenStableOffset = lastStableOffset
+    this.#seenLogStart = logStartOffset
+    this.#seenLeaderEpoch = leaderEpoch
+  }
+
+  /** True if the sink knows these offsets, and has had a response without records after `sinceMs`. */
+  hasSeen(batches: FetchedBatches, sinceMs: number): boolean {
+    return (
+      this.seenHighWatermark === batches.highWatermark &&
+      this.#seenStableOffset === batches.lastStableOffset &&
+      this.#seenLogStart === batches.logStartOffset &&
+      this.#seenLeaderEpoch === batches.leaderEpoch &&
+      this.#seenEmptyMs > sinceMs
+    )
   }
 
   /** A fetch succeeded. */

@@ -116,7 +116,7 @@ export class ResponseDelivery {
       outcome = { failed }
     }
     if (partition.discardDebt > 0) partition.discardDebt--
-    const mayFetchAhead = isDistant && !partition.hasSlowSink && partition.discardDebt < CALLS_PER_DISCARD
+    const mayFetchAhead = isDistant && partition.discardDebt < CALLS_PER_DISCARD
     const isQuick = !(outcome instanceof Promise) || mayFetchAhead
     if (isCaughtUp && isQuick && mayStay(polled, response)) fetches.advance(polled, nextOffset, receivedMs)
     else fetches.take(partition)
@@ -131,10 +131,7 @@ export class ResponseDelivery {
     call: Promise<SinkOutcome>,
   ): void {
     polled.partition.deliveringSinceMs = response.receivedMs
-    const conclude = (outcome: SinkOutcome): void => {
-      polled.partition.hasSlowSink = this.#options.clock.monotonicMs() - response.receivedMs > response.roundTripMs
-      this.#conclude(polled, batches, response, outcome)
-    }
+    const conclude = (outcome: SinkOutcome): void => this.#conclude(polled, batches, response, outcome)
     call.then(conclude, failed => conclude({ failed }))
   }
 
@@ -170,6 +167,7 @@ export class ResponseDelivery {
       const unchangedAtMs = requested.sinceMs <= response.previousSentMs ? response.previousSentMs : undefined
       const batches = batchesOf(part, requested, response, { isolation, release, unchangedAtMs })
       if (
+        !batches.isFromLeader &&
         part.logStartOffset > batches.logStartOffset &&
         response.receivedMs - partition.leaderLogStart.timeMs >= LEADER_CHECK_MS
       )
@@ -209,15 +207,8 @@ export class ResponseDelivery {
 /**
  * A sink gets an empty response if an offset or the epoch has changed, and periodically as proof that the source is up.
  */
-function isNews({ seen }: PartitionFetch, batches: FetchedBatches): boolean {
-  return (
-    seen?.highWatermark !== batches.highWatermark ||
-    seen.lastStableOffset !== batches.lastStableOffset ||
-    seen.logStartOffset !== batches.logStartOffset ||
-    seen.leaderEpoch !== batches.leaderEpoch ||
-    batches.receivedMs - seen.receivedMs >= SILENCE_MS_MAX
-  )
-}
+const isNews = (partition: PartitionFetch, batches: FetchedBatches): boolean =>
+  !partition.hasSeen(batches, batches.receivedMs - SILENCE_MS_MAX)
 
 /** The offset after the last whole batch. */
 function offsetAfter({ records, fetchOffset }: FetchedBatches): number {

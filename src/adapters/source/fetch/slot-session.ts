@@ -2,7 +2,7 @@
  * The incremental fetch session of one slot (KIP-227). Requests and responses list only the partitions that changed.
  */
 
-import { offsetToWire } from '../../../core/offset.ts'
+import { numberOfInt64, offsetToWire } from '../../../core/offset.ts'
 import { mapRange, mapRuns } from '../../../core/runs.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
@@ -29,10 +29,19 @@ const sessionErrors: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
 ])
 
-/** A partition as the broker has cached it in the session. It holds no bigint, which each round would replace. */
-interface KnownPartition {
+/** The partitions of one topic in the broker's session. */
+interface KnownTopic {
   readonly topic: string
   readonly topicId: Uuid
+  /** By index. */
+  readonly partitions: (KnownPartition | undefined)[]
+  /** Its entry for partitions that have advanced, in the request that is being built. */
+  advanced: RequestTopic['partitions'][number][] | undefined
+}
+
+/** A partition as the broker has cached it in the session. It holds no bigint, which each round would replace. */
+interface KnownPartition {
+  readonly of: KnownTopic
   readonly partition: number
   currentLeaderEpoch: number
   fetchOffset: number
@@ -78,8 +87,8 @@ export class SlotSession {
   #id = NO_SESSION
   #epoch = INITIAL_EPOCH
   #usesTopicIds = false
-  /** By topic id or name, and partition. */
-  readonly #known = new Map<string, Map<number, KnownPartition>>()
+  /** By topic id or name. */
+  readonly #known = new Map<string, KnownTopic>()
   readonly #polled = new Map<PartitionFetch, Polled>()
   /** Those that are new since the last response that was not throttled. */
   readonly #unconfirmed = new Set<Polled>()
@@ -175,9 +184,6 @@ export class SlotSession {
       this.#dropped.delete(known)
       if (update(known, polled, limits)) named.push(known)
     }
-    for (const polled of this.#advanced)
-      if (polled.isPolled && polled.known && update(polled.known, polled, limits)) named.push(polled.known)
-    this.#advanced = []
     return {
       replicaState: {},
       maxWaitMs: limits.waitMs,
@@ -187,7 +193,7 @@ export class SlotSession {
       rackId: settings.clientRack ?? '',
       sessionId: this.#id,
       sessionEpoch: version >= SESSION_VERSION ? this.#epoch : FINAL_EPOCH,
-      topics: byTopic(named, requestEntryOf),
+      topics: [...byTopic(named, requestEntryOf), ...this.#nameAdvanced(limits)],
       forgottenTopicsData: this.#forgetDropped(),
     }
   }
@@ -217,7 +223,7 @@ export class SlotSession {
     for (const topic of response.responses) {
       const ofTopic = this.#known.get(this.#keyOf(topic))
       for (const part of topic.partitions) {
-        const known = ofTopic?.get(part.partitionIndex)
+        const known = ofTopic?.partitions[part.partitionIndex]
         // Keep it even if the slot no longer wants it, because the broker reports a change only once.
         if (known) keepOffsets(known, part)
         if (known?.polled) list(known.polled, part)
@@ -246,12 +252,9 @@ export class SlotSession {
 
   #knownOf({ partition: { topic, partition }, route: { topicId } }: Polled): KnownPartition {
     const key = this.#keyOf({ topic, topicId })
-    const ofTopic = this.#known.get(key) ?? new Map<number, KnownPartition>()
-    let known = ofTopic.get(partition)
-    if (known) return known
-    known = {
-      topic,
-      topicId,
+    const of = this.#known.getOrInsert(key, { topic, topicId, partitions: [], advanced: undefined })
+    of.partitions[partition] ??= {
+      of,
       partition,
       currentLeaderEpoch: -1,
       fetchOffset: -1,
@@ -262,19 +265,36 @@ export class SlotSession {
       logStartOffset: -1,
       polled: undefined,
     }
-    this.#known.set(key, ofTopic.set(partition, known))
-    return known
+    return of.partitions[partition]
+  }
+
+  /** The broker keeps these in their places, so each topic needs only one entry. */
+  #nameAdvanced(limits: FetchLimits): RequestTopic[] {
+    const topics: KnownTopic[] = []
+    for (const polled of this.#advanced) {
+      const { known } = polled
+      if (!polled.isPolled || !known || !update(known, polled, limits)) continue
+      if (known.of.advanced) known.of.advanced.push(requestEntryOf(known))
+      else {
+        known.of.advanced = [requestEntryOf(known)]
+        topics.push(known.of)
+      }
+    }
+    this.#advanced = []
+    return topics.map(of => {
+      const { topic, topicId, advanced: partitions = [] } = of
+      of.advanced = undefined
+      return { topic, topicId, partitions }
+    })
   }
 
   #forgetDropped(): Input<typeof FetchRequest>['forgottenTopicsData'] {
     if (this.#dropped.size === 0) return []
     const dropped = [...this.#dropped]
     this.#dropped.clear()
-    for (const known of dropped) {
-      const ofTopic = this.#known.get(this.#keyOf(known))
-      ofTopic?.delete(known.partition)
-      if (ofTopic?.size === 0) this.#known.delete(this.#keyOf(known))
-    }
+    for (const { of, partition } of dropped) of.partitions[partition] = undefined
+    for (const of of new Set(dropped.map(known => known.of)))
+      if (!of.partitions.some(Boolean)) this.#known.delete(this.#keyOf(of))
     return byTopic(dropped, ({ partition }) => partition)
   }
 
@@ -305,9 +325,9 @@ function update(known: KnownPartition, polled: Polled, { partitionBytesMax }: Fe
 
 function keepOffsets(known: KnownPartition, part: PartitionResponse): void {
   known.hasOffsets = part.errorCode === ErrorCode.NONE
-  known.highWatermark = Number(part.highWatermark)
-  known.lastStableOffset = Number(part.lastStableOffset)
-  known.logStartOffset = Number(part.logStartOffset)
+  known.highWatermark = numberOfInt64(part.highWatermark)
+  known.lastStableOffset = numberOfInt64(part.lastStableOffset)
+  known.logStartOffset = numberOfInt64(part.logStartOffset)
 }
 
 /** The response to assume while the broker reports no change. */
@@ -336,7 +356,11 @@ function byTopic<Entry>(
 ): { topic: string; topicId: Uuid; partitions: Entry[] }[] {
   return mapRuns(
     partitions,
-    (a, b) => a.topicId === b.topicId && (a.topicId !== ZERO_UUID || a.topic === b.topic),
-    ({ topic, topicId }, start, end) => ({ topic, topicId, partitions: mapRange(partitions, start, end, entryOf) }),
+    (a, b) => a.of === b.of,
+    ({ of: { topic, topicId } }, start, end) => ({
+      topic,
+      topicId,
+      partitions: mapRange(partitions, start, end, entryOf),
+    }),
   )
 }

@@ -53,7 +53,7 @@ class Simulation {
     const options = { clock, random: seededRandom(1), retryBackoffMs: 100, fetchBackoffMs: 100 }
     this.partition = new PartitionFetch({ topic: 'orders', partition: 0, sink: sink as never }, options)
     this.partition.route = { leader: 1, leaderEpoch: 3, topicId: TOPIC_ID as never }
-    this.partition.seen = { highWatermark: 0 } as never
+    this.partition.seenHighWatermark = 0
     this.partition.checkedFor = { connection: { roundTripMs } as never, leaderEpoch: 3 }
     const outcomes = {
       conclude: (_: unknown, outcome: string) => (outcome === 'continue' ? this.#proceed() : this.faults.push(outcome)),
@@ -150,7 +150,7 @@ class Simulation {
     while (this.end === fetchOffset) await sleep(this.clock, 1)
     const [records, highWatermark] = [this.#read(fetchOffset, Number.POSITIVE_INFINITY), this.end]
     await sleep(this.clock, this.#oneWayMs)
-    this.partition.seen = { highWatermark } as never
+    this.partition.seenHighWatermark = highWatermark
     await this.#deliver({ records, fetchOffset })
     this.#proceed()
   }

@@ -148,7 +148,7 @@ export class TrailingFetches {
     if (!partition || roundTripOf(partition) < DISTANT_MS) return undefined
     const trail = this.#trails.getOrInsertComputed(partition, () => new Trail())
     const isFirst = trail.recordsInFlight === 0
-    const fetchedEnd = partition.seen?.highWatermark ?? 0
+    const fetchedEnd = partition.seenHighWatermark ?? 0
     if (isFirst) trail.endOffset = Math.max(trail.endOffset, fetchedEnd)
     // The first fetch of a series also covers the earlier batches, which the slot's fetch may miss.
     const [fetchOffset, earlierBytes] =
@@ -158,7 +158,8 @@ export class TrailingFetches {
     if (isFirst && !trail.isTaken) return undefined
     const route = checkedRoute(partition)
     if (route?.leader !== brokerId || partition.readReplica || partition.phase === 'waiting') return undefined
-    if (!partition.seen || this.#bytes >= BYTES_MAX || !trail.wantsFetch(clock.monotonicMs())) return undefined
+    if (partition.seenHighWatermark === undefined || this.#bytes >= BYTES_MAX || !trail.wantsFetch(clock.monotonicMs()))
+      return undefined
     // A fetch quota mutes the connection, which would delay the next Produce request.
     if (throttle.isLimited || throttle.wasThrottled) return undefined
     return { partition, route, fetchOffset, trail, bytes: BYTES_FACTOR * (earlierBytes + batch.records.length) }
@@ -248,6 +249,6 @@ const roundTripOf = ({ checkedFor }: PartitionFetch): number => checkedFor?.conn
 /** Only a mirror that has caught up continues with it. A fetch above the position would look like an offset gap. */
 function isUsable({ partition, checkedFor, fetchOffset }: Queued): boolean {
   const { offset } = partition.sink.position()
-  const hasCaughtUp = partition.seen !== undefined && offset >= partition.seen.highWatermark
+  const hasCaughtUp = offset >= (partition.seenHighWatermark ?? Number.POSITIVE_INFINITY)
   return hasCaughtUp && fetchOffset <= offset && checkedFor === partition.checkedFor
 }

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../../core/async/clock.ts'
 import { repeat } from '../../../core/async/clock.ts'
 import type { Logger } from '../../../core/logger.ts'
 import type { Controller } from '../../metadata/controller-port.ts'
-import { isJavaBroker } from '../../metadata/lockstep-nodes.ts'
+import { javaBrokerTest } from '../../metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../metadata/metadata-image.ts'
 import type { Partition } from '../partition.ts'
 import { IsrChanges } from './isr-changes.ts'
@@ -23,6 +23,7 @@ export interface LeadershipOptions {
 
 export class Leadership implements LeaderContext {
   readonly lagTimeMaxMs: number
+  readonly isKafkaBroker: (brokerId: number) => boolean
   readonly #options: LeadershipOptions
   readonly #changes: IsrChanges
   readonly #timer: Timer
@@ -30,6 +31,7 @@ export class Leadership implements LeaderContext {
   constructor(options: LeadershipOptions) {
     this.#options = options
     this.lagTimeMaxMs = options.lagTimeMaxMs
+    this.isKafkaBroker = javaBrokerTest(options.image)
     this.#changes = new IsrChanges(options)
     // Kafka's period: a follower leaves the ISR after at most one and a half lag times.
     this.#timer = repeat(options.clock, Math.max(1, options.lagTimeMaxMs / 2), () => {
@@ -45,11 +47,6 @@ export class Leadership implements LeaderContext {
     const broker = this.#options.image()?.brokers.get(brokerId)
     if (!broker || broker.fenced || broker.inControlledShutdown) return false
     return brokerEpoch === -1 || brokerEpoch === broker.epoch
-  }
-
-  isKafkaBroker(brokerId: number): boolean {
-    const image = this.#options.image()
-    return image !== undefined && isJavaBroker(image, brokerId)
   }
 
   brokerEpoch(brokerId: number): number | undefined {

@@ -130,7 +130,8 @@ test('a topic that is made anew is inconsistent for sessions by id, unknown whil
 const partitions = (count: number) =>
   Array.from(
     { length: count },
-    (_, partition) => new SessionPartition({ topic: 'a', topicId: ZERO_UUID }, { partition } as RequestedPartition),
+    (_, partition) =>
+      new SessionPartition({ topic: 'a', topicId: ZERO_UUID }, { partition, fetchOffset: 0n } as RequestedPartition),
   )
 
 function cacheOf(slots: number) {

@@ -3,6 +3,7 @@
  * Fetch handler use it.
  */
 
+import { numberOfInt64 } from '../../../core/offset.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type { FetchRequest } from '../../../kafka/protocol/messages/01-fetch.ts'
@@ -63,7 +64,7 @@ export class SessionPartition implements FetchTarget {
    */
   update(requested: RequestedPartition): void {
     if (requested.currentLeaderEpoch !== this.currentLeaderEpoch) this.#highWatermark = -1
-    this.fetchOffset = Number(requested.fetchOffset)
+    this.fetchOffset = numberOfInt64(requested.fetchOffset)
     this.currentLeaderEpoch = requested.currentLeaderEpoch
     this.lastFetchedEpoch = requested.lastFetchedEpoch
     this.partitionBytesMax = requested.partitionMaxBytes

@@ -185,7 +185,7 @@ export class PartitionMetrics {
     if (isHeldBack) this.#heldBackAtMs = lastMs
     this.#assumeCaughtUpUntil(response.receivedMs)
     this.lag.seen(response)
-    if (!this.#isThrottled) this.#throttledAtMs = undefined
+    if (!this.#isThrottled()) this.#throttledAtMs = undefined
     const brokersEnd = this.#brokersEnd(log)
     this.#heldEnd = heldEnd(log, brokersEnd)
     this.lag.forgetBelow(Math.min(log.highWatermark, this.#heldEnd ?? -1))
@@ -220,7 +220,7 @@ export class PartitionMetrics {
   }
 
   #observeTraffic(atMs: number): void {
-    if (this.#isMetered && this.#isResponding) this.traffic.noteLag(this.lagsAt(atMs).lagMs, atMs)
+    if (this.#isMetered && this.#isResponding()) this.traffic.noteLag(this.lagsAt(atMs).lagMs, atMs)
   }
 
   /** The partition is to be fetched from now on. */
@@ -257,25 +257,25 @@ export class PartitionMetrics {
 
   /** A partition that already saw nothing of its source keeps its time lag, which would otherwise start again at 0. */
   #assumeCaughtUpUntil(atMs: number): void {
-    if (this.#isCaughtUp && this.#isUpToDate) this.#caughtUpAtMs = atMs
+    if (this.#isCaughtUp && this.#isUpToDate()) this.#caughtUpAtMs = atMs
   }
 
   /** The limit that has kept the partition from a fetch response, if any. */
   get throttledBy(): RateLimit | undefined {
-    return this.#isThrottled ? this.#bindingLimit?.() : undefined
+    return this.#isThrottled() ? this.#bindingLimit?.() : undefined
   }
 
-  get #isThrottled(): boolean {
+  #isThrottled(): boolean {
     return this.#throttledAtMs !== undefined && this.#throttledAtMs >= (this.lag.seenAtMs ?? 0)
   }
 
   /** The source would have reported new records. */
-  get #isUpToDate(): boolean {
-    return this.#isResponding && !this.#isThrottled
+  #isUpToDate(): boolean {
+    return this.#isResponding() && !this.#isThrottled()
   }
 
   /** False during any error, because a source that responds with an error does not reveal the partition's end. */
-  get #isResponding(): boolean {
+  #isResponding(): boolean {
     return this.#isFetching && this.silentSinceMs === undefined && this.#transientError === undefined
   }
 
@@ -286,7 +286,7 @@ export class PartitionMetrics {
     const [lag, unconfirmedMs] = [this.lag.lag(end), this.lag.unconfirmedMs(end, atMs)]
     return {
       lag,
-      lagMs: unconfirmedMs && lag === 0 && this.#isUpToDate ? boundedLagMs(0, unconfirmedMs) : unconfirmedMs,
+      lagMs: unconfirmedMs && lag === 0 && this.#isUpToDate() ? boundedLagMs(0, unconfirmedMs) : unconfirmedMs,
     }
   }
 
@@ -297,7 +297,7 @@ export class PartitionMetrics {
   /** Does not read the log if a recent response has found no lag. Health and decisions need `progressAt`. */
   sampleAt(atMs: number): PartitionSample {
     const { highWatermark, seenAtMs = Number.NEGATIVE_INFINITY } = this.lag
-    const hasNoLag = this.#isUpToDate && atMs - seenAtMs < SAMPLE_AGE_MS_MAX && this.#heldEnd === highWatermark
+    const hasNoLag = this.#isUpToDate() && atMs - seenAtMs < SAMPLE_AGE_MS_MAX && this.#heldEnd === highWatermark
     return hasNoLag ? { lag: 0, lagMs: 0, mirroredBytes: this.mirroredBytes, silentMs: null } : this.progressAt(atMs)
   }
 
@@ -334,7 +334,7 @@ export class PartitionMetrics {
       silentMs: this.silentSinceMs === undefined ? null : Math.max(0, Math.round(atMs - this.silentSinceMs)),
       ...(atMs < (this.retentionRefusal?.untilMs ?? -Infinity) && { retentionRefusal: this.retentionRefusal?.reason }),
       ...(this.#isMetered && {
-        traffic: this.traffic.report(this.#isResponding ? lagMs : null, atMs),
+        traffic: this.traffic.report(this.#isResponding() ? lagMs : null, atMs),
         forwardingRefusal: this.refusal && atMs - this.refusal.atMs < REFUSAL_MS ? this.refusal.message : undefined,
       }),
     }
@@ -343,7 +343,7 @@ export class PartitionMetrics {
   /** A higher limit would not help a partition that has an error, or that is known to have everything. */
   #limitedBy(log: MirrorLogState | undefined): RateLimit | undefined {
     const hasMoreToFetch = log !== undefined && Boolean(this.lag.lag(log.logEndOffset))
-    return (hasMoreToFetch || this.#isThrottled) && this.reason === undefined ? this.#bindingLimit?.() : undefined
+    return (hasMoreToFetch || this.#isThrottled()) && this.reason === undefined ? this.#bindingLimit?.() : undefined
   }
 
   #reasonKind(log: MirrorLogState | undefined): PartitionReport['reasonKind'] {

@@ -8,8 +8,8 @@ import { TimedOffsets } from './timed-offsets.ts'
 export class ReplicationClock extends TimedOffsets {
   appended(endOffset: number, atMs: number): void {
     // After a truncation, the samples describe records that no longer exist.
-    while (this.#endOffset > endOffset) this.dropNewest()
-    if (this.#endOffset !== endOffset) this.add(endOffset, atMs, 'later')
+    while (this.#endOffset() > endOffset) this.dropNewest()
+    if (this.#endOffset() !== endOffset) this.add(endOffset, atMs, 'later')
   }
 
   replicated(endOffset: number): void {
@@ -23,7 +23,7 @@ export class ReplicationClock extends TimedOffsets {
     return this.size === 0 ? 0 : Math.max(0, Math.round(atMs - this.timeAt(0)))
   }
 
-  get #endOffset(): number {
+  #endOffset(): number {
     return this.size === 0 ? -1 : this.offsetAt(this.size - 1)
   }
 }
