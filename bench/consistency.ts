@@ -71,18 +71,18 @@ try {
   const copier = site.copierOf(mode, node)
   await useSet(site, node, false)
   await awaitTopics(copier.leader, INSIDE)
-  await site.startLoad(copier, OUTSIDE)
+  await site.startLoad([copier], OUTSIDE)
   await site.load.setRate(OUTSIDE_RATE)
   const commits = await startTransactions(site.source.cluster.bootstrap)
   await eventually(async () => ok((await commits()) > 0, 'no transaction has committed'), WAIT)
-  preferCompilers(site.processesWith(copier))
+  preferCompilers(site.processesWith([copier]))
   await Promise.all([useSet(site, node, true), pause(1000 * Number(values['warm-up']))])
 
   const rounds: { readonly off: Phase; readonly on: Phase }[] = []
   const ages: number[] = []
   const phase = async (hasSet: boolean): Promise<Phase> => {
     await useSet(site, node, hasSet)
-    const measured = await measure(commits, () => site.sample(copier, seconds))
+    const measured = await measure(commits, async () => (await site.sample([copier], seconds))[0])
     // Polling costs the node CPU time, so it has a period of its own.
     if (hasSet) ages.push(...(await cutAges(node)))
     console.log(`${hasSet ? 'with' : 'without'} the set: ${textOf(measured)}`)

@@ -22,7 +22,7 @@ import type { ManyPartitionsPlan } from '../test/support/scenarios/many-partitio
 import { allocationsAt } from './live/allocations.ts'
 import { compilerSecondsOf, preferCompilers } from './live/compilers.ts'
 import { SINGLE_RECORDS, type Traffic } from './live/live-load.ts'
-import { awaitTopics, type Copier, LiveSite, MODES, type Mode, type Sample } from './live/live-site.ts'
+import { awaitTopics, type Copier, deleteTopics, LiveSite, MODES, type Mode, type Sample } from './live/live-site.ts'
 import type { LineName } from './live/live-source.ts'
 import { type Stretch, topSelfTimes } from './mirror/profile.ts'
 
@@ -71,8 +71,8 @@ const LEVEL_SHARE = 0.07
 /** The share of a core that all JVMs together may still spend on compiling when copiers are compared. */
 const COMPILING_SHARE_MAX = 0.12
 const WARM_UP_SECONDS = 10
-/** V8 optimizes the code of a round only after many rounds, and compacts the heap about 100 s after a start. */
-const UPTIME_MS_MIN = 130_000
+/** V8 optimizes the code of a round after 150 s. It also compacts the heap about then, and compiles some code again. */
+const UPTIME_MS_MIN = 200_000
 const SETTLE_SECONDS = 4
 const PEAK_RATE_MIN = 30_000
 const PEAK_RATE_STEP = 15_000
@@ -83,16 +83,16 @@ const PROFILE_ROWS = 20
 const root = values.root === undefined ? (await installedPackage()).root : resolve(values.root)
 const [inspectorPort = 0] = await freePorts(1)
 const opened = new Opened()
-const ofMirrorMaker = new Map<string, Sample[]>()
 /** When each copier began its first warm-up. */
 const warmingSinceMs = new Map<number, number>()
 const stretches = new Map<string, Stretch>()
 try {
   const site = await LiveSite.start(opened)
   console.log(`Medians and ranges of ${runs} runs of ${seconds} s. CPU time is a percentage of one core.`)
-  for (const line of values.floor ? lines : []) await measureFloor(site, line)
-  for (const line of values['mirror-maker'] ? lines : []) await measureMirrorMaker(site, line)
-  for (const mode of cases.some(name => name !== 'quiet') ? modes : []) await withNode(site, mode, measureWorkloads)
+  for (const line of lines)
+    for (const [codec, ofCodec] of Map.groupBy(workloads, workload => workload.codec))
+      await compareCopiers(site, line, codec, ofCodec)
+  for (const mode of cases.includes('peak') ? modes : []) await withNode(site, mode, measurePeak)
   for (const mode of cases.includes('quiet') ? modes : []) {
     if (mode !== 'standalone') await site.replaceDestination()
     await withNode(site, mode, measureQuiet)
@@ -101,38 +101,49 @@ try {
   await opened.close()
 }
 
-async function measureMirrorMaker(site: LiveSite, line: LineName): Promise<void> {
-  for (const [codec, ofCodec] of Map.groupBy(workloads, workload => workload.codec)) {
-    const plan = { ...SPREAD, prefix: `maker-${line}-${codec}` }
-    await site.createTopics(plan)
-    const maker = await site.startMirrorMaker(plan.prefix, { line, codec })
-    const copier = { pid: maker.pid, bootstrap: site.destination.bootstrap, leader: site.destination.bootstrap }
-    for (const workload of ofCodec) {
-      const name = `${line}, ${workload.name}`
-      const samples = await measureWorkload(site, copier, { plan, workload, warms: true })
-      ofMirrorMaker.set(name, samples)
-      console.log(`${name}, MirrorMaker: ${textOf(samples)}`)
-    }
-    await maker.close()
-  }
+/** What a copier is compared on. */
+interface Comparison {
+  readonly line: LineName
+  readonly plan: ManyPartitionsPlan
+  readonly workloads: readonly Workload[]
+  readonly maker: Copier | undefined
+}
+
+/**
+ * MirrorMaker copies the same records at the same time as each other copier. The speed of a shared machine can change by
+ * half within minutes, so only such runs give a ratio.
+ */
+async function compareCopiers(
+  site: LiveSite,
+  line: LineName,
+  codec: string,
+  workloads: readonly Workload[],
+): Promise<void> {
+  const plan = { ...SPREAD, prefix: `live-${line}-${codec}` }
+  await site.createTopics(plan)
+  const maker = values['mirror-maker'] ? await site.startMirrorMaker(plan.prefix, { line, codec }) : undefined
+  const comparison = { line, plan, workloads, maker }
+  for (const mode of modes) await withNode(site, mode, (...of) => measureNode(...of, comparison))
+  if (values.floor) await measureFloor(site, comparison)
+  await maker?.close()
 }
 
 /** The floor serves no consumer, so the load reads the source. */
-async function measureFloor(site: LiveSite, line: LineName): Promise<void> {
-  const plan = { ...SPREAD, prefix: `floor-${line}` }
-  await site.createTopics(plan)
+async function measureFloor(site: LiveSite, comparison: Comparison): Promise<void> {
+  const { line, plan, workloads } = comparison
   const cwd = await mkdtemp(join(tmpdir(), 'lockstep-bench-floor-'))
   const args = [join(import.meta.dirname, 'live/floor.ts'), plan.prefix, JSON.stringify(site.source.lines[line])]
   const floor = await startProcess(process.execPath, args, { cwd })
   const { bootstrap } = site.source.cluster
   try {
     for (const workload of workloads) {
-      const samples = await measureWorkload(
-        site,
-        { pid: floor.pid, bootstrap, leader: bootstrap },
-        { plan, workload, warms: false },
-      )
-      console.log(`${line}, ${workload.name}, floor: ${rangeOf(samples, 'copier')}%`)
+      const copier = { pid: floor.pid, bootstrap, leader: bootstrap }
+      const [own = [], ofMaker] = await measureWorkload(site, copier, comparison, {
+        workload,
+        warms: modes.length === 0,
+      })
+      const ratio = ofMaker ? `; of MirrorMaker's: ${ratioOf(own, ofMaker, 'copier')}` : ''
+      console.log(`${line}, ${workload.name}, floor: ${rangeOf(own, 'copier')}%${ratio}`)
     }
   } finally {
     if (!floor.alive()) console.error(floor.output())
@@ -141,14 +152,17 @@ async function measureFloor(site: LiveSite, line: LineName): Promise<void> {
   }
 }
 
+/** Resolves to the runs of the copier, and then those of MirrorMaker. */
 async function measureWorkload(
   site: LiveSite,
   copier: Copier,
-  { plan, workload, warms }: { plan: ManyPartitionsPlan; workload: Workload; warms: boolean },
-): Promise<Sample[]> {
-  await site.startLoad(copier, plan, workload)
-  if (warms) await warmUp(site, copier, Math.max(WARM_UP_RATE, workload.rate), COMPILING_SHARE_MAX)
-  const samples = await measure(site, copier, workload.rate, `${plan.prefix}, ${workload.name}`)
+  { plan, maker }: Comparison,
+  { workload, warms }: { workload: Workload; warms: boolean },
+): Promise<Sample[][]> {
+  const copiers = maker ? [copier, maker] : [copier]
+  await site.startLoad(copiers, plan, workload)
+  if (warms) await warmUp(site, copiers, workload.rate, COMPILING_SHARE_MAX)
+  const samples = await measure(site, copiers, workload.rate, `${plan.prefix}, ${workload.name}`)
   await site.load.stop()
   return samples
 }
@@ -172,33 +186,31 @@ async function withNode(site: LiveSite, mode: Mode, work: typeof measureQuiet): 
   await rm(folder, { recursive: true })
 }
 
-async function measureWorkloads(site: LiveSite, mode: Mode, node: LockstepNode): Promise<void> {
+async function measureNode(site: LiveSite, mode: Mode, node: LockstepNode, comparison: Comparison): Promise<void> {
+  const { line, plan, workloads } = comparison
   const copier = site.copierOf(mode, node)
-  for (const line of lines) {
-    const plan = { ...SPREAD, prefix: `${mode}-${line}` }
-    await site.createTopics(plan)
-    await site.link(node, line, { prefixes: [plan.prefix], line })
-    for (const workload of workloads) {
-      const name = `${line}, ${workload.name}`
-      const warms = workload === workloads[0]
-      const [mib, samples] = await peakWhile(node.pid, () => measureWorkload(site, copier, { plan, workload, warms }))
-      console.log(`${name}, ${mode}: ${textOf(samples)}, ${mib} MiB${ratiosOf(samples, ofMirrorMaker.get(name))}`)
-    }
-    if (line === lines.at(-1)) await countAllocations(site, copier, plan)
-    await node.rest.call('DELETE', `/links/${line}?force=true`)
+  await site.link(node, line, { prefixes: [plan.prefix], line, configs: { 'mirror.start.offset.spec': 'latest' } })
+  for (const workload of workloads) {
+    const name = `${line}, ${workload.name}, ${mode}`
+    const how = { workload, warms: workload === workloads[0] }
+    const [mib, [own = [], ofMaker]] = await peakWhile(node.pid, () => measureWorkload(site, copier, comparison, how))
+    console.log(`${name}: ${textOf(own)}, ${mib} MiB`)
+    if (ofMaker) console.log(`  MirrorMaker: ${textOf(ofMaker)}\n  Ratios: ${ratiosOf(own, ofMaker)}`)
   }
-  if (cases.includes('peak')) await measurePeak(site, mode, node)
+  if (line === lines.at(-1)) await countAllocations(site, copier, comparison)
+  await node.rest.call('DELETE', `/links/${line}?force=true`)
+  if (mode !== 'standalone') await deleteTopics(site.destination.bootstrap, plan.prefix)
 }
 
-async function countAllocations(site: LiveSite, copier: Copier, plan: ManyPartitionsPlan): Promise<void> {
+async function countAllocations(site: LiveSite, copier: Copier, { plan, workloads }: Comparison): Promise<void> {
   const workload = workloads.find(({ name }) => name === 'records')
   if (!workload) return
-  await site.startLoad(copier, plan, workload)
+  await site.startLoad([copier], plan, workload)
   await site.load.setRate(workload.rate)
-  await site.sample(copier, SETTLE_SECONDS)
+  await site.sample([copier], SETTLE_SECONDS)
   const { promises, bytes } = await allocationsAt(inspectorPort, seconds / 2)
   const perRecord = (count: number): string => (count / workload.rate).toFixed(1)
-  console.log(`${plan.prefix}, for each record: ${perRecord(promises)} promises, ${perRecord(bytes / 1000)} KB`)
+  console.log(`  For each single record: ${perRecord(promises)} promises, ${perRecord(bytes / 1000)} KB`)
   await site.load.stop()
 }
 
@@ -208,12 +220,12 @@ async function measurePeak(site: LiveSite, mode: Mode, node: LockstepNode): Prom
   const plan = { ...SPREAD, prefix: `${mode}-peak` }
   await site.createTopics(plan)
   await site.link(node, 'peak', { prefixes: [plan.prefix], line: 'near' })
-  await site.startLoad(copier, plan)
-  if (lines.length === 0) await warmUp(site, copier, WARM_UP_RATE)
+  await site.startLoad([copier], plan)
+  await warmUp(site, [copier], WARM_UP_RATE)
   for (let [rate, isSustained] = [PEAK_RATE_MIN, true]; isSustained; rate += PEAK_RATE_STEP) {
     await site.load.setRate(rate)
-    await site.sample(copier, SETTLE_SECONDS)
-    const sample = await site.sample(copier, seconds)
+    await site.sample([copier], SETTLE_SECONDS)
+    const [sample] = await site.sample([copier], seconds)
     const [sent, received] = [sample.sent / seconds, copied(sample) / seconds]
     isSustained = received >= SUSTAINED_SHARE * rate
     const counts = `${sent.toFixed(0)} sent and ${received.toFixed(0)} received a second`
@@ -229,8 +241,8 @@ async function measureQuiet(site: LiveSite, mode: Mode, node: LockstepNode): Pro
   const prefixes = [busy.prefix]
   await site.createTopics(busy)
   await site.link(node, 'quiet', { prefixes, line: 'near' })
-  await site.startLoad(copier, busy)
-  await warmUp(site, copier, WARM_UP_RATE)
+  await site.startLoad([copier], busy)
+  await warmUp(site, [copier], WARM_UP_RATE)
   let [count, alone] = [0, 0]
   for (const total of [0, ...values.quiet.map(Number)]) {
     if (total > count) {
@@ -239,11 +251,11 @@ async function measureQuiet(site: LiveSite, mode: Mode, node: LockstepNode): Pro
       prefixes.push(plan.prefix)
       await site.link(node, 'quiet', { prefixes, line: 'near' })
       await awaitTopics(copier.leader, plan)
-      await warmUp(site, copier, BUSY_RATE)
+      await warmUp(site, [copier], BUSY_RATE)
     }
     count = total
-    const working = await measure(site, copier, BUSY_RATE, `${total} quiet partitions`)
-    const resting = await measure(site, copier, 0, `${total} partitions at rest`)
+    const [working = []] = await measure(site, [copier], BUSY_RATE, `${total} quiet partitions`)
+    const [resting = []] = await measure(site, [copier], 0, `${total} partitions at rest`)
     const cost = medianOf(working, 'copier') - medianOf(resting, 'copier')
     if (total === 0) alone = cost
     console.log(
@@ -254,33 +266,49 @@ async function measureQuiet(site: LiveSite, mode: Mode, node: LockstepNode): Pro
   await site.load.stop()
 }
 
-async function warmUp(site: LiveSite, copier: Copier, rate: number, compilingShareMax = Infinity): Promise<void> {
-  const pids = site.processesWith(copier)
+async function warmUp(
+  site: LiveSite,
+  copiers: readonly Copier[],
+  rate: number,
+  compilingShareMax = Infinity,
+): Promise<void> {
+  const pids = site.processesWith(copiers)
   preferCompilers(pids)
   await site.load.setRate(rate)
-  const sinceMs = warmingSinceMs.get(copier.pid) ?? performance.now()
-  warmingSinceMs.set(copier.pid, sinceMs)
-  for (let [level, least] = [0, Number.POSITIVE_INFINITY]; level < 2 || performance.now() - sinceMs < UPTIME_MS_MIN;) {
+  const sinceMs = Math.max(...copiers.map(({ pid }) => warmingSinceMs.getOrInsert(pid, performance.now())))
+  const least = copiers.map(() => Number.POSITIVE_INFINITY)
+  for (let level = 0; level < 2 || performance.now() - sinceMs < UPTIME_MS_MIN;) {
     const compiledBefore = compilerSecondsOf(pids)
-    const sample = await site.sample(copier, WARM_UP_SECONDS)
-    const isCompiling = compilerSecondsOf(pids) - compiledBefore > compilingShareMax * WARM_UP_SECONDS
-    const isFalling = sample.copier < (1 - LEVEL_SHARE) * least
-    level = isCompiling || isFalling || sample.received < 0.9 * sample.expected ? 0 : level + 1
-    if (sample.received > 0) least = Math.min(least, sample.copier)
+    const samples = await site.sample(copiers, WARM_UP_SECONDS)
+    level = compilerSecondsOf(pids) - compiledBefore > compilingShareMax * WARM_UP_SECONDS ? 0 : level + 1
+    for (const [index, { copier, received, expected }] of samples.entries()) {
+      const before = least[index] ?? Number.POSITIVE_INFINITY
+      if (copier < (1 - LEVEL_SHARE) * before || received < 0.9 * expected) level = 0
+      if (received > 0) least[index] = Math.min(before, copier)
+    }
   }
 }
 
-async function measure(site: LiveSite, copier: Copier, rate: number, profiledAs?: string): Promise<Sample[]> {
+/** Resolves to the runs of each copier. */
+async function measure(
+  site: LiveSite,
+  copiers: readonly Copier[],
+  rate: number,
+  profiledAs: string,
+): Promise<Sample[][]> {
   await site.load.setRate(rate)
-  await site.sample(copier, SETTLE_SECONDS)
+  await site.sample(copiers, SETTLE_SECONDS)
   const nowUs = (): number => Number(process.hrtime.bigint() / 1000n)
   const beganUs = nowUs()
-  const samples: Sample[] = []
-  while (samples.length < runs) samples.push(await site.sample(copier, seconds))
-  if (profiledAs) stretches.set(profiledAs, { beganUs, endedUs: nowUs() })
-  const received = samples.reduce((sum, sample) => sum + copied(sample), 0) / (runs * seconds)
-  if (received < SUSTAINED_SHARE * rate) console.log(`The next line has only ${received.toFixed(0)} records a second.`)
-  return samples
+  const byRun: (readonly Sample[])[] = []
+  while (byRun.length < runs) byRun.push(await site.sample(copiers, seconds))
+  stretches.set(profiledAs, { beganUs, endedUs: nowUs() })
+  const byCopier = copiers.map((_, index) => byRun.flatMap(samples => samples[index] ?? []))
+  for (const samples of byCopier) {
+    const received = samples.reduce((sum, sample) => sum + copied(sample), 0) / (runs * seconds)
+    if (received < SUSTAINED_SHARE * rate) console.log(`A copy has only ${received.toFixed(0)} records a second.`)
+  }
+  return byCopier
 }
 
 /** An estimate from the partitions that the consumer reads. */
@@ -288,22 +316,36 @@ function copied({ sent, expected, received }: Sample): number {
   return (sent * received) / Math.max(1, expected)
 }
 
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN
+}
+
 function medianOf(samples: readonly Sample[], key: keyof Sample): number {
-  return samples.map(sample => sample[key]).sort((a, b) => a - b)[Math.floor(samples.length / 2)] ?? Number.NaN
+  return median(samples.map(sample => sample[key]))
+}
+
+function withRange(values: readonly number[], digits: number): string {
+  const [least, most] = [Math.min(...values), Math.max(...values)]
+  return `${median(values).toFixed(digits)} (${least.toFixed(digits)}–${most.toFixed(digits)})`
 }
 
 function rangeOf(samples: readonly Sample[], key: keyof Sample): string {
-  const all = samples.map(sample => sample[key])
-  const text = (value: number): string => value.toFixed(key.endsWith('Ms') ? 0 : 1)
-  return `${text(medianOf(samples, key))} (${text(Math.min(...all))}–${text(Math.max(...all))})`
+  const values = samples.map(sample => sample[key])
+  return withRange(values, key.endsWith('Ms') ? 0 : 1)
 }
 
 function textOf(samples: readonly Sample[]): string {
-  return `${rangeOf(samples, 'copier')}% + broker ${rangeOf(samples, 'broker')}%, p99 ${rangeOf(samples, 'p99Ms')} ms, ${medianOf(samples, 'idle').toFixed(0)}% idle`
+  const latency = `p50 ${rangeOf(samples, 'p50Ms')} ms, p99 ${rangeOf(samples, 'p99Ms')} ms`
+  return `${rangeOf(samples, 'copier')}% + broker ${rangeOf(samples, 'broker')}%, ${latency}, ${medianOf(samples, 'idle').toFixed(0)}% idle`
 }
 
-function ratiosOf(samples: readonly Sample[], ofMaker: readonly Sample[] | undefined): string {
-  if (!ofMaker) return ''
-  const ratio = (key: keyof Sample): string => (medianOf(samples, key) / medianOf(ofMaker, key)).toFixed(2)
-  return `; of MirrorMaker's: CPU ${ratio('copier')}, broker ${ratio('broker')}, p99 ${ratio('p99Ms')}`
+/** Each run has its own ratio. */
+function ratioOf(samples: readonly Sample[], ofMaker: readonly Sample[], key: keyof Sample): string {
+  const ratios = samples.map((sample, run) => sample[key] / (ofMaker[run]?.[key] ?? Number.NaN))
+  return withRange(ratios, 2)
+}
+
+function ratiosOf(samples: readonly Sample[], ofMaker: readonly Sample[]): string {
+  const ratio = (key: keyof Sample): string => ratioOf(samples, ofMaker, key)
+  return `CPU ${ratio('copier')}, broker ${ratio('broker')}, p50 ${ratio('p50Ms')}, p99 ${ratio('p99Ms')}`
 }

@@ -1,10 +1,11 @@
-// The producer and the consumer of bench/live.ts. Runs as a source file, and reads one command per line:
-//   start SOURCE DESTINATION PREFIX TOPICS PARTITIONS CODEC RECORD_BYTES BATCH_RECORDS EVERY
-//     opens both clients for the topics PREFIX-0 and up. The consumer reads one partition in EVERY.
+// The producer and the consumers of bench/live.ts. Runs as a source file, and reads one command per line:
+//   start SOURCE COPY[,COPY] PREFIX TOPICS PARTITIONS CODEC RECORD_BYTES BATCH_RECORDS EVERY
+//     opens the clients for the topics PREFIX-0 and up. Each copy has a consumer, which reads one partition in EVERY.
 //   rate RECORDS_PER_SECOND
 //     sends to random partitions from now on
 //   report
-//     prints SENT EXPECTED RECEIVED P50 P99 since the last report. EXPECTED were sent to the consumer's partitions.
+//     prints SENT EXPECTED, and RECEIVED P50 P99 for each copy, since the last report. EXPECTED were sent to the
+//     consumers' partitions.
 //   stop
 // It prints one line for each command, and exits at the first error.
 import java.io.BufferedReader;
@@ -28,8 +29,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public final class LiveLoad {
     static final AtomicLong sent = new AtomicLong();
     static final AtomicLong expected = new AtomicLong();
-    /** The number of records by their latency in milliseconds. */
-    static final AtomicLongArray latencies = new AtomicLongArray(60_000);
+    /** For each copy, the number of records by their latency in milliseconds. */
+    static final List<AtomicLongArray> latenciesByCopy = new ArrayList<>();
     static volatile int rate, recordBytes, batchRecords, every;
     static volatile boolean isRunning;
 
@@ -60,20 +61,26 @@ public final class LiveLoad {
             for (int partition = 0; partition < Integer.parseInt(words[5]); partition++)
                 partitions.add(new TopicPartition(words[3] + "-" + topic, partition));
         Map<String, Object> ofProducer = Map.of("bootstrap.servers", words[1], "linger.ms", 5, "compression.type", words[6]);
-        Map<String, Object> ofConsumer = Map.of("bootstrap.servers", words[2], "allow.auto.create.topics", false);
         var producer = new KafkaProducer<>(ofProducer, new ByteArraySerializer(), new ByteArraySerializer());
-        var consumer = new KafkaConsumer<>(ofConsumer, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         recordBytes = Integer.parseInt(words[7]);
         batchRecords = Integer.parseInt(words[8]);
         every = Integer.parseInt(words[9]);
         var consumed = new ArrayList<TopicPartition>();
         for (int index = 0; index < partitions.size(); index += every) consumed.add(partitions.get(index));
-        consumer.assign(consumed);
         for (var partition : partitions) producer.partitionsFor(partition.topic());
-        for (var partition : consumed) consumer.position(partition, Duration.ofMinutes(3));
+        var threads = new ArrayList<>(List.of(new Thread(() -> produce(producer, partitions))));
+        latenciesByCopy.clear();
+        for (String copy : words[2].split(",")) {
+            Map<String, Object> ofConsumer = Map.of("bootstrap.servers", copy, "allow.auto.create.topics", false);
+            var consumer = new KafkaConsumer<>(ofConsumer, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            consumer.assign(consumed);
+            for (var partition : consumed) consumer.position(partition, Duration.ofMinutes(3));
+            var latencies = new AtomicLongArray(60_000);
+            latenciesByCopy.add(latencies);
+            threads.add(new Thread(() -> consume(consumer, latencies)));
+        }
         rate = 0;
         isRunning = true;
-        var threads = List.of(new Thread(() -> produce(producer, partitions)), new Thread(() -> consume(consumer)));
         threads.forEach(Thread::start);
         return threads;
     }
@@ -83,7 +90,8 @@ public final class LiveLoad {
         var random = new Random(1);
         double due = 0;
         for (long lastNanos = System.nanoTime(); isRunning; ) {
-            LockSupport.parkNanos(Math.max(1_000_000, 500_000_000L / Math.max(10, rate)));
+            // The producer visits all partitions whenever it wakes. More wake-ups would take the cores from the copiers.
+            LockSupport.parkNanos(Math.max(5_000_000, 500_000_000L / Math.max(10, rate)));
             long nowNanos = System.nanoTime();
             due += rate * (nowNanos - lastNanos) / 1e9;
             lastNanos = nowNanos;
@@ -104,7 +112,7 @@ public final class LiveLoad {
         producer.close();
     }
 
-    static void consume(KafkaConsumer<byte[], byte[]> consumer) {
+    static void consume(KafkaConsumer<byte[], byte[]> consumer, AtomicLongArray latencies) {
         while (isRunning)
             for (var record : consumer.poll(Duration.ofMillis(200))) {
                 long ms = (System.nanoTime() - ByteBuffer.wrap(record.value()).getLong()) / 1_000_000;
@@ -114,13 +122,19 @@ public final class LiveLoad {
     }
 
     static String report() {
+        var line = new StringBuilder(sent.getAndSet(0) + " " + expected.getAndSet(0));
+        for (var latencies : latenciesByCopy) line.append(" ").append(summary(latencies));
+        return line.toString();
+    }
+
+    static String summary(AtomicLongArray latencies) {
         long[] upTo = new long[latencies.length()];
         long received = 0;
         for (int ms = 0; ms < upTo.length; ms++) upTo[ms] = received += latencies.getAndSet(ms, 0);
         int p50 = 0, p99 = 0;
         while (upTo[p50] < 0.5 * received) p50++;
         while (upTo[p99] < 0.99 * received) p99++;
-        return sent.getAndSet(0) + " " + expected.getAndSet(0) + " " + received + " " + p50 + " " + p99;
+        return received + " " + p50 + " " + p99;
     }
 
     static void fail(Throwable error) {

@@ -1,6 +1,6 @@
 /**
  * The least that a copier must do: it keeps one fetch session, checks each batch, and writes it to its partition's file.
- * It does not flush, produce or serve. Its arguments are a topic prefix, and the client properties as JSON.
+ * It starts at the log ends, and does not flush, produce or serve. Its arguments are a topic prefix, and the client properties as JSON.
  */
 import { ok } from 'node:assert/strict'
 import { openSync, writeSync } from 'node:fs'
@@ -18,7 +18,7 @@ interface Copy {
 }
 
 const [prefix = '', properties = '{}'] = process.argv.slice(2)
-const { kafka } = new HostCluster(new Map(Object.entries(JSON.parse(properties))))
+const { kafka, client } = new HostCluster(new Map(Object.entries(JSON.parse(properties))))
 const topics = (await kafka.describeTopics('all')).filter(({ name }) => name.startsWith(`${prefix}-`))
 const copies = new Map(
   topics.map(({ name, topicId, partitions }) => [
@@ -28,7 +28,12 @@ const copies = new Map(
     ),
   ]),
 )
-const connection = await kafka.pool.connectTo(topics[0]?.partitions[0]?.leader ?? -1)
+const leader = topics[0]?.partitions[0]?.leader ?? -1
+const startAtEnd = async (topic: string, copy: Copy): Promise<void> => {
+  copy.offset = await client.highWatermark(leader, topic, copy.partition)
+}
+await Promise.all(topics.flatMap(({ name, topicId }) => copies.get(topicId)?.map(copy => startAtEnd(name, copy))))
+const connection = await kafka.pool.connectTo(leader)
 const cursor = new BatchCursor()
 const moved = [...copies.values()].flat()
 for (let [sessionId, sessionEpoch] = [0, 0]; ; sessionEpoch++) {

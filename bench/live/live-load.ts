@@ -30,10 +30,10 @@ export interface LoadReport {
 
 export interface LiveLoad {
   readonly pid: number
-  start(plan: ManyPartitionsPlan, of: Traffic & { source: string; destination: string }): Promise<unknown>
+  start(plan: ManyPartitionsPlan, of: Traffic & { source: string; copies: readonly string[] }): Promise<unknown>
   setRate(recordsPerSecond: number): Promise<unknown>
-  /** Covers the time since the last report. */
-  report(): Promise<LoadReport>
+  /** One for each copy. They cover the time since the last report. */
+  report(): Promise<LoadReport[]>
   stop(): Promise<unknown>
   close(): Promise<void>
 }
@@ -63,14 +63,17 @@ export async function openLiveLoad(): Promise<LiveLoad> {
   const { pid, call, close } = await startJavaLoad(join(import.meta.dirname, 'LiveLoad.java'))
   return {
     pid,
-    start({ prefix, topics, partitions }, { source, destination, codec, recordBytes, batchRecords }) {
+    start({ prefix, topics, partitions }, { source, copies, codec, recordBytes, batchRecords }) {
       const every = Math.ceil((topics * partitions) / CONSUMED_PARTITIONS)
-      return call('start', source, destination, prefix, topics, partitions, codec, recordBytes, batchRecords, every)
+      return call('start', source, copies.join(), prefix, topics, partitions, codec, recordBytes, batchRecords, every)
     },
     setRate: rate => call('rate', rate),
     async report() {
-      const [sent = 0, expected = 0, received = 0, p50Ms = 0, p99Ms = 0] = (await call('report')).split(' ').map(Number)
-      return { sent, expected, received, p50Ms, p99Ms }
+      const [sent = 0, expected = 0, ...ofCopies] = (await call('report')).split(' ').map(Number)
+      return Array.from({ length: ofCopies.length / 3 }, (_, copy) => {
+        const [received = 0, p50Ms = 0, p99Ms = 0] = ofCopies.slice(3 * copy)
+        return { sent, expected, received, p50Ms, p99Ms }
+      })
     },
     stop: () => call('stop'),
     close,

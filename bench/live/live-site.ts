@@ -1,7 +1,9 @@
-/** The clusters of the live benchmark, the copiers that take turns between them, and one measurement. */
+/** The clusters of the live benchmark, the copiers between them, and one measurement. */
 import { strictEqual } from 'node:assert/strict'
 import { cpus } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
+import { DeleteTopicsApi } from '../../src/kafka/protocol/messages/20-delete-topics.ts'
+import { HostCluster } from '../../src/tools/host-cluster/host-cluster.ts'
 import { eventually } from '../../test/support/eventually.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { startJoinedNode } from '../../test/support/kafka/joined-node.ts'
@@ -11,7 +13,7 @@ import { ManyPartitions, type ManyPartitionsPlan } from '../../test/support/scen
 import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { MirrorMaker } from '../mirror/mirror-maker.ts'
-import { type LiveLoad, type LoadReport, openLiveLoad, SINGLE_RECORDS, type Traffic } from './live-load.ts'
+import { type LiveLoad, type LoadReport, openLiveLoad, SINGLE_RECORDS } from './live-load.ts'
 import { type LineName, type LiveSource, startLiveSource } from './live-source.ts'
 
 export const MODES = ['client', 'standalone', 'joined'] as const
@@ -23,6 +25,12 @@ export interface Copier {
   readonly bootstrap: string
   /** The broker or node that leads its partitions. */
   readonly leader: string
+  /** The process of the Kafka broker that stores the copy, if there is one. */
+  readonly brokerPid?: number | undefined
+}
+
+interface Closable {
+  close(): Promise<void>
 }
 
 /** CPU times are percentages of one core. */
@@ -55,6 +63,7 @@ export class LiveSite {
   destination: KafkaCluster
   readonly load: LiveLoad
   readonly #opened: Opened
+  #makersDestination: KafkaCluster | undefined
   readonly #created = new Set<string>()
 
   private constructor(opened: Opened, [source, destination, load]: [LiveSource, KafkaCluster, LiveLoad]) {
@@ -104,12 +113,18 @@ export class LiveSite {
 
   copierOf(mode: Mode, node: LockstepNode): Copier {
     const addressOf = (isNode: boolean): string => (isNode ? node : this.destination).bootstrap
-    return { pid: node.pid ?? 0, bootstrap: addressOf(mode === 'standalone'), leader: addressOf(mode !== 'client') }
+    return {
+      pid: node.pid ?? 0,
+      bootstrap: addressOf(mode === 'standalone'),
+      leader: addressOf(mode !== 'client'),
+      brokerPid: mode === 'standalone' ? undefined : this.destination.node(1).pid,
+    }
   }
 
-  /** The copier, the brokers and the load. */
-  processesWith({ pid }: Copier): number[] {
-    return [pid, this.load.pid, ...[this.source.cluster, this.destination].map(cluster => cluster.node(1).pid ?? 0)]
+  /** The copiers, their brokers, the source and the load. */
+  processesWith(copiers: readonly Copier[]): number[] {
+    const pids = [this.load.pid, this.source.cluster.node(1).pid, ...copiers.flatMap(of => [of.pid, of.brokerPid])]
+    return pids.filter(pid => pid !== undefined)
   }
 
   /** Creates a link that mirrors the topics with these prefixes, or adds the prefixes to that link. */
@@ -141,30 +156,62 @@ export class LiveSite {
     })
   }
 
-  /** MirrorMaker compresses what it writes only if it is told to. */
-  startMirrorMaker(prefix: string, { line, codec }: { line: LineName; codec: string }): Promise<MirrorMaker> {
-    const clusters = { source: this.source.cluster.bootstrap, target: this.destination.bootstrap }
-    const ofLine = Object.entries(this.source.lines[line]).map(([name, value]) => [`source.${name}`, value])
-    const properties = { ...UNTUNED, ...Object.fromEntries(ofLine), 'target.producer.compression.type': codec }
-    return this.#opened.add(MirrorMaker.start({ ...clusters, topics: [`${prefix}-.*`], properties }))
+  /**
+   * MirrorMaker has a destination of its own, so that it can run at the same time as a node. It compresses what it
+   * writes only if it is told to.
+   */
+  async startMirrorMaker(prefix: string, of: { line: LineName; codec: string }): Promise<Copier & Closable> {
+    this.#makersDestination ??= await this.#opened.add(KafkaCluster.start(BROKERS))
+    const { bootstrap } = this.#makersDestination
+    const clusters = { source: this.source.cluster.bootstrap, target: bootstrap }
+    const ofLine = Object.entries(this.source.lines[of.line]).map(([name, value]) => [`source.${name}`, value])
+    const properties = { ...UNTUNED, ...Object.fromEntries(ofLine), 'target.producer.compression.type': of.codec }
+    const maker = await this.#opened.add(MirrorMaker.start({ ...clusters, topics: [`${prefix}-.*`], properties }))
+    const brokerPid = this.#makersDestination.node(1).pid
+    const close = async (): Promise<void> => {
+      await maker.close()
+      await deleteTopics(bootstrap, prefix)
+    }
+    return { pid: maker.pid, bootstrap, leader: bootstrap, brokerPid, close }
   }
 
-  /** Waits for the copy's topics, and starts the producer and the consumer at a rate of 0. */
-  async startLoad(copier: Copier, plan: ManyPartitionsPlan, traffic: Traffic = SINGLE_RECORDS): Promise<void> {
-    await awaitTopics(copier.leader, plan)
-    await this.load.start(plan, { ...traffic, source: this.source.cluster.bootstrap, destination: copier.bootstrap })
+  /** Waits for the topics of the copies, and starts the producer and the consumers at a rate of 0. */
+  async startLoad(copiers: readonly Copier[], plan: ManyPartitionsPlan, traffic = SINGLE_RECORDS): Promise<void> {
+    for (const { leader } of copiers) await awaitTopics(leader, plan)
+    const copies = copiers.map(({ bootstrap }) => bootstrap)
+    await this.load.start(plan, { ...traffic, source: this.source.cluster.bootstrap, copies })
   }
 
-  async sample({ pid, bootstrap }: Copier, seconds: number): Promise<Sample> {
-    const pids = [pid, ...(bootstrap === this.destination.bootstrap ? [this.destination.node(1).pid ?? 0] : [])]
+  /** Takes the copiers of `startLoad`, and measures them over the same seconds. */
+  async sample<const Copiers extends readonly Copier[]>(
+    copiers: Copiers,
+    seconds: number,
+  ): Promise<{ [Index in keyof Copiers]: Sample }> {
     await this.load.report()
-    const idleSeconds = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / 1000 / cpus().length
-    const [before, idleBefore, beganMs] = [pids.map(cpuSecondsOf), idleSeconds(), performance.now()]
+    const beganMs = performance.now()
+    const shareOf = (cpuSeconds: () => number): (() => number) => {
+      const before = cpuSeconds()
+      return () => (100_000 * (cpuSeconds() - before)) / (performance.now() - beganMs)
+    }
+    const ofProcess = (pid: number | undefined): (() => number) => shareOf(() => (pid ? cpuSecondsOf(pid) : 0))
+    const idle = shareOf(() => cpus().reduce((sum, { times }) => sum + times.idle, 0) / 1000 / cpus().length)
+    const shares = copiers.map(({ pid, brokerPid }) => ({ copier: ofProcess(pid), broker: ofProcess(brokerPid) }))
     await pause(1000 * seconds)
-    const share = (cpuSeconds: number): number => (100_000 * cpuSeconds) / (performance.now() - beganMs)
-    const [copier = 0, broker = 0] = pids.map((each, index) => share(cpuSecondsOf(each) - (before[index] ?? 0)))
-    return { copier, broker, idle: share(idleSeconds() - idleBefore), ...(await this.load.report()) }
+    const times = shares.map(({ copier, broker }) => ({ copier: copier(), broker: broker(), idle: idle() }))
+    const reports = await this.load.report()
+    return times.map((each, index) => ({ ...each, ...reports[index] })) as { [Index in keyof Copiers]: Sample }
   }
+}
+
+/** A broker would spend CPU time on the copies of an earlier case. */
+export async function deleteTopics(bootstrap: string, prefix: string): Promise<void> {
+  const cluster = new HostCluster(new Map([['bootstrap.servers', bootstrap]]))
+  const { kafka } = cluster
+  const topics = (await kafka.describeTopics('all')).filter(({ name }) => name.startsWith(`${prefix}-`))
+  const request = { topics: topics.map(({ topicId }) => ({ name: null, topicId })), timeoutMs: POLL.timeoutMs }
+  const { response } = await kafka.pool.sendToAny(connection => connection.send(DeleteTopicsApi, request))
+  for (const { name, errorCode } of response.responses) strictEqual(errorCode, 0, `deleting ${name}`)
+  await cluster.close()
 }
 
 /** Resolves when every partition has a leader that serves it. */
