@@ -70,7 +70,7 @@ const LONG_THROTTLE_MS = 1000
 
 /**
  * A partition stays in the slot's fetches while it keeps up with the source, so a round costs only as much as
- * the partitions that have data. One whose sink is slow is left out, so a slow sink never delays the others. A connection
+ * the partitions that have data. No fetch waits for a slow sink, so it never delays the others. A connection
  * failure is reported for all partitions that are ready or being fetched.
  */
 export class FetchSlot {

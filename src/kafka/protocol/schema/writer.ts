@@ -80,7 +80,8 @@ export class Writer {
     if (isChunk) this.#closeChunk()
     const pending = this.#position - this.#start
     if (this.#chunkedBytes + pending + size > TOTAL_BYTES_MAX) throw refuse(size, 'a number of bytes that fits')
-    const growth = this.#buffer.length < CHUNK_BYTES_MIN ? 8 : 2
+    // A message for the network is short-lived, so spare room costs less than another allocation.
+    const growth = Number.isFinite(this.#spliceBytesMin) && this.#buffer.length < CHUNK_BYTES_MIN ? 8 : 2
     const wanted = isChunk ? Math.max(CHUNK_BYTES_MIN, this.#buffer.length * 1.25) : this.#buffer.length * growth
     const bigger = Buffer.allocUnsafe(Math.max(pending + size, Math.min(Math.floor(wanted), TOTAL_BYTES_MAX)))
     this.#buffer.copy(bigger, 0, this.#start, this.#position)
