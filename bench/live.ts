@@ -126,6 +126,7 @@ async function compareCopiers(
   for (const mode of modes) await withNode(site, mode, (...of) => measureNode(...of, comparison))
   if (values.floor) await measureFloor(site, comparison)
   await maker?.close()
+  await site.replaceDestination()
 }
 
 /** The floor serves no consumer, so the load reads the source. */
@@ -135,13 +136,12 @@ async function measureFloor(site: LiveSite, comparison: Comparison): Promise<voi
   const args = [join(import.meta.dirname, 'live/floor.ts'), plan.prefix, JSON.stringify(site.source.lines[line])]
   const floor = await startProcess(process.execPath, args, { cwd })
   const { bootstrap } = site.source.cluster
+  // Its few functions are compiled within seconds.
+  warmingSinceMs.set(floor.pid, Number.NEGATIVE_INFINITY)
   try {
     for (const workload of workloads) {
       const copier = { pid: floor.pid, bootstrap, leader: bootstrap }
-      const [own = [], ofMaker] = await measureWorkload(site, copier, comparison, {
-        workload,
-        warms: modes.length === 0,
-      })
+      const [own = [], ofMaker] = await measureWorkload(site, copier, comparison, workload)
       const ratio = ofMaker ? `; of MirrorMaker's: ${ratioOf(own, ofMaker, 'copier')}` : ''
       console.log(`${line}, ${workload.name}, floor: ${rangeOf(own, 'copier')}%${ratio}`)
     }
@@ -157,11 +157,11 @@ async function measureWorkload(
   site: LiveSite,
   copier: Copier,
   { plan, maker }: Comparison,
-  { workload, warms }: { workload: Workload; warms: boolean },
+  workload: Workload,
 ): Promise<Sample[][]> {
   const copiers = maker ? [copier, maker] : [copier]
   await site.startLoad(copiers, plan, workload)
-  if (warms) await warmUp(site, copiers, workload.rate, COMPILING_SHARE_MAX)
+  await warmUp(site, copiers, workload.rate, COMPILING_SHARE_MAX)
   const samples = await measure(site, copiers, workload.rate, `${plan.prefix}, ${workload.name}`)
   await site.load.stop()
   return samples
@@ -192,8 +192,9 @@ async function measureNode(site: LiveSite, mode: Mode, node: LockstepNode, compa
   await site.link(node, line, { prefixes: [plan.prefix], line, configs: { 'mirror.start.offset.spec': 'latest' } })
   for (const workload of workloads) {
     const name = `${line}, ${workload.name}, ${mode}`
-    const how = { workload, warms: workload === workloads[0] }
-    const [mib, [own = [], ofMaker]] = await peakWhile(node.pid, () => measureWorkload(site, copier, comparison, how))
+    const [mib, [own = [], ofMaker]] = await peakWhile(node.pid, () =>
+      measureWorkload(site, copier, comparison, workload),
+    )
     console.log(`${name}: ${textOf(own)}, ${mib} MiB`)
     if (ofMaker) console.log(`  MirrorMaker: ${textOf(ofMaker)}\n  Ratios: ${ratiosOf(own, ofMaker)}`)
   }

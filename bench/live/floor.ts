@@ -1,6 +1,7 @@
 /**
  * The least that a copier must do: it keeps one fetch session, checks each batch, and writes it to its partition's file.
- * It starts at the log ends, and does not flush, produce or serve. Its arguments are a topic prefix, and the client properties as JSON.
+ * It starts at the log ends, and does not flush, produce or serve. Its arguments are a topic prefix, and the client
+ * properties as JSON.
  */
 import { ok } from 'node:assert/strict'
 import { openSync, writeSync } from 'node:fs'

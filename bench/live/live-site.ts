@@ -63,7 +63,6 @@ export class LiveSite {
   destination: KafkaCluster
   readonly load: LiveLoad
   readonly #opened: Opened
-  #makersDestination: KafkaCluster | undefined
   readonly #created = new Set<string>()
 
   private constructor(opened: Opened, [source, destination, load]: [LiveSource, KafkaCluster, LiveLoad]) {
@@ -84,7 +83,7 @@ export class LiveSite {
     return new LiveSite(opened, await Promise.all(starts))
   }
 
-  /** A broker has an open file for each partition, so one cannot keep the copies of all modes. */
+  /** A cluster keeps the registration of a joined node, and accepts only the secret key of its first node in each mode. */
   async replaceDestination(): Promise<void> {
     await this.destination.close()
     this.destination = await this.#opened.add(KafkaCluster.start(BROKERS))
@@ -161,18 +160,17 @@ export class LiveSite {
    * writes only if it is told to.
    */
   async startMirrorMaker(prefix: string, of: { line: LineName; codec: string }): Promise<Copier & Closable> {
-    this.#makersDestination ??= await this.#opened.add(KafkaCluster.start(BROKERS))
-    const { bootstrap } = this.#makersDestination
+    const destination = await this.#opened.add(KafkaCluster.start(BROKERS))
+    const { bootstrap } = destination
     const clusters = { source: this.source.cluster.bootstrap, target: bootstrap }
     const ofLine = Object.entries(this.source.lines[of.line]).map(([name, value]) => [`source.${name}`, value])
     const properties = { ...UNTUNED, ...Object.fromEntries(ofLine), 'target.producer.compression.type': of.codec }
     const maker = await this.#opened.add(MirrorMaker.start({ ...clusters, topics: [`${prefix}-.*`], properties }))
-    const brokerPid = this.#makersDestination.node(1).pid
     const close = async (): Promise<void> => {
       await maker.close()
-      await deleteTopics(bootstrap, prefix)
+      await destination.close()
     }
-    return { pid: maker.pid, bootstrap, leader: bootstrap, brokerPid, close }
+    return { pid: maker.pid, bootstrap, leader: bootstrap, brokerPid: destination.node(1).pid, close }
   }
 
   /** Waits for the topics of the copies, and starts the producer and the consumers at a rate of 0. */
