@@ -1,4 +1,5 @@
 /** The fetch slots of one source broker, and the assignment of partitions to them. */
+import { recheckWithEpoch } from './epoch-check.ts'
 import { FetchSlot, type SlotContext, type SlotOwner } from './fetch-slot.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { type Round, SlotDemand } from './slot-demand.ts'
@@ -37,6 +38,7 @@ export class BrokerSlots implements SlotOwner {
 
   /** Puts the partition into the next fetch of a slot. */
   enqueue(partition: PartitionFetch): void {
+    recheckWithEpoch(partition)
     const current = this.#slots.find(slot => slot.members.has(partition))
     // Without epochs, a move would compare the partition's last batch with the source.
     const shared = this.#demand?.isShared && (partition.comparesBatches ? current : this.#slots[0])

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
+import { BATCH_BYTES } from '../fakes/fake-fetch.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { startBench } from '../fakes/fetch-bench.ts'
+import { Backfill } from './backfill.ts'
 
 test('the end of our epoch is asked before the first fetch, and nothing is fetched before the sink agrees', async t => {
   const { kafka, source, until, pass } = await startBench(t)
@@ -214,4 +216,55 @@ test('a partition that starts during the epoch check of another is not fetched u
   source.fetcher.start('orders', 1, new FakeSink())
   await until(() => diverged.epochEnds.length === 1)
   assert.deepEqual(diverged.received, [])
+})
+
+// Most mirrors start above offset 0. They kept the mark of their first check, so live traffic stayed in four slots.
+test('mirrors that start without an epoch share a slot once they have one, and are compared only once', async t => {
+  const { kafka, source, until, pass } = await startBench(t)
+  kafka.latencyMs = 50
+  const { partitions } = kafka.addTopic('orders', Array(40).fill(1))
+  const sinks = partitions.map((partition, index) => {
+    Object.assign(partition, { hasBatches: true })
+    kafka.append('orders', index, 8)
+    const sink = Object.assign(new FakeSink({ offset: 8 }), { entryBytes: BATCH_BYTES, waits: false })
+    sink.decide = () => {
+      if (sink.offset > 8) sink.lastSourceEpoch = 0
+      return 'continue'
+    }
+    source.fetcher.start('orders', index, sink)
+    return sink
+  })
+  await until(() => sinks.every(sink => sink.batches.length > 0))
+  const fetchesIn = async (rounds: number) => {
+    const before = kafka.requests.length
+    for (let round = 0; round < rounds; round++) {
+      for (const index of sinks.keys()) kafka.append('orders', index, 1)
+      await pass(50)
+    }
+    return kafka.requests.slice(before).filter(name => name === 'Fetch@1').length
+  }
+  await fetchesIn(200)
+  const fetches = await fetchesIn(40)
+  assert.ok(fetches <= 45, `${fetches} fetches in 40 round trips`)
+  await until(() => sinks.every(sink => sink.offset === 248))
+  for (const { comparedAt, received } of sinks) assert.deepEqual([comparedAt, received.length], [[8], 240])
+})
+
+test('a backlog that starts without an epoch uses the backfill', async t => {
+  const { kafka, source, until } = await startBench(t)
+  kafka.latencyMs = 50
+  const { topicId, partitions } = kafka.addTopic('orders', [1])
+  Object.assign(partitions[0] ?? {}, { hasBatches: true })
+  const end = Math.ceil((400 * 1024) / BATCH_BYTES)
+  kafka.append('orders', 0, end)
+  const sink = Object.assign(new FakeSink({ topicId, offset: 8 }), { entryBytes: BATCH_BYTES })
+  sink.decide = () => {
+    sink.lastSourceEpoch = 0
+    return 'continue'
+  }
+  const takes = t.mock.method(Backfill.prototype, 'take').mock
+  source.fetcher.start('orders', 0, sink)
+  await until(() => sink.offset === end)
+  const isTaken = takes.calls.some(({ result }) => result)
+  assert.deepEqual([isTaken, sink.comparedAt, sink.received.length], [true, [8], end - 8])
 })

@@ -47,6 +47,22 @@ export async function checkEpochs(ready: Set<PartitionFetch>, options: EpochChec
   if (here) await queryHere(here, ready, options)
 }
 
+/**
+ * A mirror that starts above offset 0 has no epoch until its first batch. It is then checked again by epoch. Otherwise it
+ * would never share a slot, and never use the backfill.
+ */
+export function recheckWithEpoch(partition: PartitionFetch): void {
+  try {
+    if (!partition.awaitsEpoch || partition.sink.position().lastSourceEpoch === undefined) return
+  } catch {
+    // The slot meets the error again, and reports it.
+    return
+  }
+  partition.awaitsEpoch = false
+  partition.comparesBatches = false
+  partition.checkedFor = undefined
+}
+
 function dueRequests(ready: Set<PartitionFetch>, options: EpochCheckOptions): EpochRequest[] {
   const { connection, outcomes } = options
   const requests: EpochRequest[] = []
@@ -56,10 +72,12 @@ function dueRequests(ready: Set<PartitionFetch>, options: EpochCheckOptions): Ep
     partition.comparesBatches = !reportsEpochEnds(connection)
     partition.checkedFor = { connection, leaderEpoch: route.leaderEpoch }
     const position = outcomes.positionOf(partition)
+    partition.awaitsEpoch = false
     if (position?.offset === 0 && position.lastSourceEpoch === undefined) continue
     ready.delete(partition)
     if (!position) continue
     if (partition.comparesBatches || position.lastSourceEpoch === undefined) {
+      partition.awaitsEpoch = !partition.comparesBatches
       compareBatches(partition, options)
       continue
     }

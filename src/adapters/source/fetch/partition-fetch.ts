@@ -52,6 +52,8 @@ export class PartitionFetch {
   checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
   /** That check compares batches, because epochs are unavailable. */
   comparesBatches = false
+  /** They are unavailable only because the mirror had no epoch yet. */
+  awaitsEpoch = false
   /** From the last response that went to the sink. Undefined if the next response must go to it. */
   seenHighWatermark: number | undefined
   #seenStableOffset = -1
