@@ -41,7 +41,7 @@ export class BrokerSlots implements SlotOwner {
     recheckWithEpoch(partition)
     const current = this.#slots.find(slot => slot.members.has(partition))
     // Without epochs, a move would compare the partition's last batch with the source.
-    const shared = this.#demand?.isShared && (partition.comparesBatches ? current : this.#slots[0])
+    const shared = this.#demand?.isShared && (partition.epochsMissingAt ? current : this.#slots[0])
     const best = shared || (current && this.isSettled(current) ? current : this.#leastUsed())
     if (current && current !== best) void this.remove(partition)
     best.enqueue(partition)

@@ -53,13 +53,12 @@ export async function checkEpochs(ready: Set<PartitionFetch>, options: EpochChec
  */
 export function recheckWithEpoch(partition: PartitionFetch): void {
   try {
-    if (!partition.awaitsEpoch || partition.sink.position().lastSourceEpoch === undefined) return
+    if (partition.epochsMissingAt !== 'mirror' || partition.sink.position().lastSourceEpoch === undefined) return
   } catch {
     // The slot meets the error again, and reports it.
     return
   }
-  partition.awaitsEpoch = false
-  partition.comparesBatches = false
+  partition.epochsMissingAt = undefined
   partition.checkedFor = undefined
 }
 
@@ -69,15 +68,14 @@ function dueRequests(ready: Set<PartitionFetch>, options: EpochCheckOptions): Ep
   for (const partition of ready) {
     const { route } = partition
     if (!route || !needsCheck(partition, connection)) continue
-    partition.comparesBatches = !reportsEpochEnds(connection)
+    partition.epochsMissingAt = reportsEpochEnds(connection) ? undefined : 'broker'
     partition.checkedFor = { connection, leaderEpoch: route.leaderEpoch }
     const position = outcomes.positionOf(partition)
-    partition.awaitsEpoch = false
     if (position?.offset === 0 && position.lastSourceEpoch === undefined) continue
     ready.delete(partition)
     if (!position) continue
-    if (partition.comparesBatches || position.lastSourceEpoch === undefined) {
-      partition.awaitsEpoch = !partition.comparesBatches
+    if (partition.epochsMissingAt || position.lastSourceEpoch === undefined) {
+      partition.epochsMissingAt ??= 'mirror'
       compareBatches(partition, options)
       continue
     }
@@ -88,7 +86,6 @@ function dueRequests(ready: Set<PartitionFetch>, options: EpochCheckOptions): Ep
 }
 
 function compareBatches(partition: PartitionFetch, { outcomes, acquire }: EpochCheckOptions): void {
-  partition.comparesBatches = true
   void outcomes.deliver(partition, async () => {
     const release = await acquire(COMPARISON_BYTES, partition.signal)
     return await notifySink(partition, () => partition.sink.onEpochsUnavailable()).finally(release)
@@ -148,6 +145,7 @@ function judge(
         notifySink(partition, () => partition.sink.onEpochEnd({ requestedEpoch, epoch, endOffset })),
       )
     } else if (response?.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
+      partition.epochsMissingAt = 'broker'
       compareBatches(partition, options)
     } else {
       partition.checkedFor = undefined

@@ -50,10 +50,8 @@ export class PartitionFetch {
   leaderLogStart = { offset: 0, timeMs: 0 }
   /** The connection and leader epoch for which the divergence check has run. */
   checkedFor: { readonly connection: BrokerConnection; readonly leaderEpoch: number } | undefined
-  /** That check compares batches, because epochs are unavailable. */
-  comparesBatches = false
-  /** They are unavailable only because the mirror had no epoch yet. */
-  awaitsEpoch = false
+  /** Set if that check compares batches, because the broker reports no epochs or the mirror has none yet. */
+  epochsMissingAt: 'broker' | 'mirror' | undefined
   /** From the last response that went to the sink. Undefined if the next response must go to it. */
   seenHighWatermark: number | undefined
   #seenStableOffset = -1
@@ -188,7 +186,7 @@ export class PartitionFetch {
 export const identifiesLog = ({ topicId, leaderEpoch }: Route): boolean => topicId !== ZERO_UUID && leaderEpoch >= 0
 
 /** The route, if its slot has checked it for divergence and the result holds for other connections too. */
-export function checkedRoute({ route, checkedFor, comparesBatches }: PartitionFetch): Route | undefined {
-  const isChecked = route && checkedFor?.leaderEpoch === route.leaderEpoch && !comparesBatches
+export function checkedRoute({ route, checkedFor, epochsMissingAt }: PartitionFetch): Route | undefined {
+  const isChecked = route && checkedFor?.leaderEpoch === route.leaderEpoch && !epochsMissingAt
   return isChecked && identifiesLog(route) ? route : undefined
 }

@@ -177,7 +177,7 @@ export class PartitionOutcomes {
     if (partition.isStopped) return
     partition.enter('waiting')
     // Without epochs, an error may be the only sign that the leader changed or the topic was recreated.
-    if (partition.comparesBatches) partition.checkedFor = undefined
+    if (partition.epochsMissingAt) partition.checkedFor = undefined
     const delayMs = partition.nextDelayMs(pace === 'slow' ? 'slow' : 'quick')
     await sleep(this.#options.clock, typeof pace === 'number' ? pace : delayMs, partition.signal)
     if (!partition.isStopped) this.#options.flow.retryAfterRefresh(partition)

@@ -90,7 +90,7 @@ export class SlotDemand {
         all >= Math.min(ROUNDS_MIN, (BUSY_SLOTS_MIN * PERIOD_MS) / roundTripMs) &&
         Math.max(...counts) <= BUSIEST_SHARE_MAX * all &&
         partitions() >= PARTITIONS_MIN
-      this.#sharedSinceMs = atMs
+      if (this.#isShared) this.#sharedSinceMs = atMs
       this.#rounds.clear()
       this.#periodEndMs = atMs + PERIOD_MS
     }
