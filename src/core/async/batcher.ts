@@ -1,5 +1,6 @@
 /** Merges calls that are made in the same turn of the event loop into one request, with a result for each call. */
 import { abortable, onAbort } from './abort.ts'
+import { afterMicrotasks } from './after-microtasks.ts'
 
 /**
  * Returns one result per item, in order. An Error or a rejected promise fails only its item, and a rejection of the
@@ -47,8 +48,7 @@ export class Batcher<Item, Result> {
     const { itemsMax = Number.POSITIVE_INFINITY, serial = false } = this.#options
     this.#scheduled = true
     while (this.#queued.length > 0) {
-      // A tick that is queued from a microtask runs after all promise chains, however long they are.
-      await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))
+      await new Promise(afterMicrotasks)
       const calls = this.#queued.splice(0, itemsMax).filter(({ signal }) => !signal?.aborted)
       if (calls.length === 0) continue
       const sent = this.#run(calls)

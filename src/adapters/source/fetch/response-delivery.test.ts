@@ -56,6 +56,47 @@ test('a sink that stops gets nothing of the fetch in flight', async t => {
   equal(sink.offset, 1)
 })
 
+test('the next request is sent before a quick sink is called, and its response is dropped if the sink has not appended', async t => {
+  const { kafka, sink, fetched, endCall, until } = await busySink(t)
+  endCall()
+  sink.waits = false
+  sink.decide = () => {
+    sink.offset = 1
+    return { retryAfterMs: 60_000 }
+  }
+  kafka.append('orders', 0, 1)
+  await until(() => fetched.has(2))
+  deepEqual([sink.offset, sink.received], [1, [0, 1]])
+})
+
+test('a partition that is stopped between its response and the call of its sink gets no records', async t => {
+  const { kafka, source, until, pass } = await startBench(t, { fetch: { connectionsPerBroker: 2 } })
+  kafka.latencyMs = 50
+  const { topicId, partitions } = kafka.addTopic('orders', [1, 1, 1, 1])
+  const sinks = partitions.map((partition, index) => {
+    Object.assign(partition, { hasBatches: true })
+    const sink = Object.assign(new FakeSink({ topicId }), { entryBytes: BATCH_BYTES, waits: false })
+    source.fetcher.start('orders', index, sink)
+    return sink
+  })
+  await until(() => sinks.every(sink => sink.batches.length > 0))
+  await pass(200)
+  const stops: Promise<void>[] = []
+  for (const [index, sink] of sinks.entries()) {
+    sink.decide = () => {
+      if (sink.offset > 0) stops.push(...sinks.map((_, other) => source.fetcher.stop('orders', other)))
+      return 'continue'
+    }
+    kafka.append('orders', index, 1)
+  }
+  await until(() => stops.length > 0)
+  await Promise.all(stops)
+  deepEqual(
+    sinks.flatMap(sink => sink.received),
+    [0],
+  )
+})
+
 // The last call does not predict the next if the destination takes about as long as a round trip to the source.
 test('a sink that is slow in every other call does not have its records fetched twice each time', async t => {
   const { kafka, sink, endCall, until, pass } = await busySink(t)

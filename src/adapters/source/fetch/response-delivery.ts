@@ -1,5 +1,6 @@
 /** Distributes one Fetch response: records go to the sinks of their partitions, and errors to PartitionOutcomes. */
 
+import { afterMicrotasks } from '../../../core/async/after-microtasks.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import { messageOf } from '../../../core/errors.ts'
@@ -56,7 +57,8 @@ const CALLS_PER_DISCARD = 32
 
 /**
  * Calls all sinks in one loop, and waits for none. A partition that has caught up stays in its slot's fetches, unless its
- * sink has to wait. With a distant source it stays even then, because a missed request would cost a round trip.
+ * sink has to wait. With a distant source it stays even then, because a missed request would cost a round trip. The slot
+ * then sends its next request first, so that the sinks run during that round trip.
  */
 export class ResponseDelivery {
   readonly #options: ResponseDeliveryOptions
@@ -74,6 +76,12 @@ export class ResponseDelivery {
     const letGo = (): void => {
       if (--holders === 0) response.release()
     }
+    const postponed: { readonly polled: PolledPartition; readonly batches: FetchedBatches }[] = []
+    if (response.roundTripMs >= DISTANT_MS)
+      afterMicrotasks(() => {
+        for (const { polled, batches } of postponed)
+          this.#follow(polled, batches, response, callSink(polled.partition, batches))
+      })
     response.responses.forEach(({ polled, part }) => {
       const { partition } = polled
       recordBytes += part?.records?.length ?? 0
@@ -91,13 +99,14 @@ export class ResponseDelivery {
       const batches = this.#batchesOf(polled, part, response, release)
       if (!batches) return
       holders++
-      this.#callSink(polled, batches, response)
+      if (this.#beginCall(polled, batches, response)) postponed.push({ polled, batches })
     })
     letGo()
     return recordBytes
   }
 
-  #callSink(polled: PolledPartition, batches: FetchedBatches, response: ReceivedFetch): void {
+  /** Returns true if the partition stays in the fetches whatever its sink does. The caller then has to call the sink. */
+  #beginCall(polled: PolledPartition, batches: FetchedBatches, response: ReceivedFetch): boolean {
     const { partition } = polled
     const { fetches, receivedMs, roundTripMs } = response
     // The sink may overwrite the offsets of the batches.
@@ -109,17 +118,25 @@ export class ResponseDelivery {
     if (batches.records.length > 0) partition.servedIn = this.#responses
     if (isDistant && !isCaughtUp) partition.backlog = backlogOf(batches)
     partition.beginCall()
-    let outcome: MaybePromise<SinkOutcome>
-    try {
-      outcome = partition.sink.onBatches(batches)
-    } catch (failed) {
-      outcome = { failed }
-    }
     if (partition.discardDebt > 0) partition.discardDebt--
-    const mayFetchAhead = isDistant && partition.discardDebt < CALLS_PER_DISCARD
-    const isQuick = !(outcome instanceof Promise) || mayFetchAhead
-    if (isCaughtUp && isQuick && mayStay(polled, response)) fetches.advance(polled, nextOffset, receivedMs)
+    const staysIfQuick = isCaughtUp && mayStay(polled, response)
+    if (staysIfQuick && isDistant && partition.discardDebt < CALLS_PER_DISCARD) {
+      fetches.advance(polled, nextOffset, receivedMs)
+      return true
+    }
+    const outcome = callSink(partition, batches)
+    if (staysIfQuick && !(outcome instanceof Promise)) fetches.advance(polled, nextOffset, receivedMs)
     else fetches.take(partition)
+    this.#follow(polled, batches, response, outcome)
+    return false
+  }
+
+  #follow(
+    polled: PolledPartition,
+    batches: FetchedBatches,
+    response: ReceivedFetch,
+    outcome: MaybePromise<SinkOutcome>,
+  ): void {
     if (outcome instanceof Promise) this.#awaitSink(polled, batches, response, outcome)
     else this.#conclude(polled, batches, response, outcome)
   }
@@ -201,6 +218,14 @@ export class ResponseDelivery {
         `broker ${brokerId} redirects ${partition.name} ` + `to broker ${replica}, which the source does not list`
       outcomes.report(partition, { kind: 'unreachable', failure: 'retriable', message }, 'quick')
     }
+  }
+}
+
+function callSink(partition: PartitionFetch, batches: FetchedBatches): MaybePromise<SinkOutcome> {
+  try {
+    return partition.isStopped ? undefined : partition.sink.onBatches(batches)
+  } catch (failed) {
+    return { failed }
   }
 }
 

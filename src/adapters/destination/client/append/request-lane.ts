@@ -3,6 +3,7 @@
  * writes of a partition are appended in the order of the calls. Nothing is ever sent twice.
  */
 
+import { afterMicrotasks } from '../../../../core/async/after-microtasks.ts'
 import { type Clock, sleep } from '../../../../core/async/clock.ts'
 import { Deadline } from '../../../../core/async/deadline.ts'
 import { messageOf } from '../../../../core/errors.ts'
@@ -109,7 +110,7 @@ export class RequestLane<Item, Result> {
     if (this.#isSending || this.#queued.length === 0) return
     this.#isSending = true
     // The calls of this turn of the event loop share a request.
-    await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))
+    await new Promise(afterMicrotasks)
     try {
       while (this.#queued.length > 0 && this.#inFlight < (this.#isCautious() ? 1 : this.#api.inFlightMax)) {
         const connection = this.#connection
