@@ -10,9 +10,17 @@ import { FillerWatch } from './filler-watch.ts'
 
 function fixture() {
   const values = new Map<string, Buffer | null>()
+  const calls = { gets: 0, puts: 0 }
   const store = {
-    get: key => values.get(key) ?? undefined,
-    put: async (key, value) => void values.set(key, value),
+    get(key) {
+      calls.gets++
+      return values.get(key) ?? undefined
+    },
+    async put(key, value) {
+      calls.puts++
+      values.set(key, value)
+    },
+    version: () => calls.puts,
   } as WriterStore
   const log = { nowMs: 0, reads: 0, result: async () => false }
   const isClean = (): Promise<boolean> => {
@@ -26,7 +34,7 @@ function fixture() {
     await setImmediate()
     return watch.warning(ZERO_UUID, 2) ?? ''
   }
-  return { log, warningAt, facts: new StoredFacts(store, ZERO_UUID, 1) }
+  return { log, calls, watch, warningAt, facts: new StoredFacts(store, ZERO_UUID, 1) }
 }
 
 test('fillers before a start offset are reported until they are deleted, without a read', async () => {
@@ -36,6 +44,20 @@ test('fillers before a start offset are reported until they are deleted, without
   await facts.remove('startOffset')
   equal(await warningAt(0), '')
   equal(log.reads, 0)
+})
+
+test('a topic without a warning is read again only when the store or its number of partitions has changed', async () => {
+  const { calls, watch, facts } = fixture()
+  await facts.save('startOffset', 100)
+  equal(watch.warning(ZERO_UUID, 1), undefined)
+  const { gets } = calls
+  equal(watch.warning(ZERO_UUID, 1), undefined)
+  equal(calls.gets, gets)
+  match(watch.warning(ZERO_UUID, 2) ?? '', /empty fillers in partition 1\./)
+  await facts.remove('startOffset')
+  equal(watch.warning(ZERO_UUID, 2), undefined)
+  await facts.save('acceptsFillers', true)
+  match(watch.warning(ZERO_UUID, 2) ?? '', /partition 1 can still get fillers/)
 })
 
 test('tombstones are reported until a read finds none, also while reads fail', async () => {

@@ -21,6 +21,8 @@ export class FillerWatch {
   readonly #ranges = new Map<string, number | 'clean'>()
   /** One read at a time, because it can cover a whole log. */
   readonly #reads = new SerialQueue()
+  /** The partition counts of the topics that had no warning in this version of the store. Health is polled often. */
+  #unwarned: { readonly version: number | undefined; readonly topics: Map<Uuid, number> } | undefined
 
   constructor(options: FillerWatchOptions) {
     this.#options = options
@@ -28,6 +30,16 @@ export class FillerWatch {
 
   /** Names the partitions and the remedy. Undefined if the mirror has no visible fillers. */
   warning(topicId: Uuid, partitionCount: number): string | undefined {
+    const version = this.#options.store.version?.()
+    if (version === undefined || version !== this.#unwarned?.version) this.#unwarned = { version, topics: new Map() }
+    const { topics } = this.#unwarned
+    if (topics.get(topicId) === partitionCount) return undefined
+    const warning = this.#readWarning(topicId, partitionCount)
+    if (warning === undefined) topics.set(topicId, partitionCount)
+    return warning
+  }
+
+  #readWarning(topicId: Uuid, partitionCount: number): string | undefined {
     const filling: number[] = []
     const tombstoned: number[] = []
     const accepting: number[] = []
