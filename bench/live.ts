@@ -92,11 +92,11 @@ try {
   for (const line of lines)
     for (const [codec, ofCodec] of Map.groupBy(workloads, workload => workload.codec))
       await compareCopiers(site, line, codec, ofCodec)
-  for (const mode of cases.includes('peak') ? modes : []) await withNode(site, mode, measurePeak)
-  for (const mode of cases.includes('quiet') ? modes : []) {
-    if (mode !== 'standalone') await site.replaceDestination()
-    await withNode(site, mode, measureQuiet)
-  }
+  for (const [name, work] of Object.entries({ peak: measurePeak, quiet: measureQuiet }))
+    for (const mode of cases.includes(name) ? modes : []) {
+      await site.replaceUsedDestination()
+      await withNode(site, mode, work)
+    }
 } finally {
   await opened.close()
 }
@@ -120,13 +120,13 @@ async function compareCopiers(
   workloads: readonly Workload[],
 ): Promise<void> {
   const plan = { ...SPREAD, prefix: `live-${line}-${codec}` }
+  await site.replaceUsedDestination()
   await site.createTopics(plan)
   const maker = values['mirror-maker'] ? await site.startMirrorMaker(plan.prefix, { line, codec }) : undefined
   const comparison = { line, plan, workloads, maker }
   for (const mode of modes) await withNode(site, mode, (...of) => measureNode(...of, comparison))
   if (values.floor) await measureFloor(site, comparison)
   await maker?.close()
-  await site.replaceDestination()
 }
 
 /** The floor serves no consumer, so the load reads the source. */

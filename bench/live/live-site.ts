@@ -8,11 +8,12 @@ import { eventually } from '../../test/support/eventually.ts'
 import { KafkaCluster } from '../../test/support/kafka/cluster.ts'
 import { startJoinedNode } from '../../test/support/kafka/joined-node.ts'
 import { LockstepNode, type LockstepOptions } from '../../test/support/lockstep-process.ts'
-import type { Opened } from '../../test/support/opened.ts'
+import type { Closable, Opened } from '../../test/support/opened.ts'
 import { ManyPartitions, type ManyPartitionsPlan } from '../../test/support/scenarios/many-partitions.ts'
 import { writeSecretKey } from '../../test/support/security/secret-key-file.ts'
 import { cpuSecondsOf } from '../mirror/copy-rate.ts'
 import { MirrorMaker } from '../mirror/mirror-maker.ts'
+import { compilerSecondsOf } from './compilers.ts'
 import { type LiveLoad, type LoadReport, openLiveLoad, SINGLE_RECORDS } from './live-load.ts'
 import { type LineName, type LiveSource, startLiveSource } from './live-source.ts'
 
@@ -29,14 +30,13 @@ export interface Copier {
   readonly brokerPid?: number | undefined
 }
 
-interface Closable {
-  close(): Promise<void>
-}
-
 /** CPU times are percentages of one core. */
 export interface Sample extends LoadReport {
   readonly copier: number
-  /** 0 for a standalone node, which serves the consumer itself. */
+  /**
+   * 0 for a standalone node, which serves the consumer itself. It excludes the JVM's compilers, whose bursts go on for
+   * many minutes and would decide the ratio of two brokers.
+   */
   readonly broker: number
   /** The percentage of all cores that no process used. */
   readonly idle: number
@@ -64,6 +64,7 @@ export class LiveSite {
   readonly load: LiveLoad
   readonly #opened: Opened
   readonly #created = new Set<string>()
+  #isDestinationUsed = false
 
   private constructor(opened: Opened, [source, destination, load]: [LiveSource, KafkaCluster, LiveLoad]) {
     this.#opened = opened
@@ -84,7 +85,9 @@ export class LiveSite {
   }
 
   /** A cluster keeps the registration of a joined node, and accepts only the secret key of its first node in each mode. */
-  async replaceDestination(): Promise<void> {
+  async replaceUsedDestination(): Promise<void> {
+    if (!this.#isDestinationUsed) return
+    this.#isDestinationUsed = false
     await this.destination.close()
     this.destination = await this.#opened.add(KafkaCluster.start(BROKERS))
   }
@@ -102,6 +105,7 @@ export class LiveSite {
   async startNode(mode: Mode, options: Pick<LockstepOptions, 'env' | 'root'> = {}): Promise<LockstepNode> {
     const { destination } = this
     if (mode === 'standalone') return await this.#opened.add(LockstepNode.start(options))
+    this.#isDestinationUsed = true
     const key = { 'lockstep.secret.key.file': await writeSecretKey(this.#opened) }
     if (mode === 'joined') return await this.#opened.add(startJoinedNode(destination, { ...options, properties: key }))
     // A joined node needs the default name of the status topic.
@@ -191,9 +195,11 @@ export class LiveSite {
       const before = cpuSeconds()
       return () => (100_000 * (cpuSeconds() - before)) / (performance.now() - beganMs)
     }
-    const ofProcess = (pid: number | undefined): (() => number) => shareOf(() => (pid ? cpuSecondsOf(pid) : 0))
     const idle = shareOf(() => cpus().reduce((sum, { times }) => sum + times.idle, 0) / 1000 / cpus().length)
-    const shares = copiers.map(({ pid, brokerPid }) => ({ copier: ofProcess(pid), broker: ofProcess(brokerPid) }))
+    const shares = copiers.map(({ pid, brokerPid }) => ({
+      copier: shareOf(() => cpuSecondsOf(pid)),
+      broker: shareOf(() => (brokerPid ? cpuSecondsOf(brokerPid) - compilerSecondsOf([brokerPid]) : 0)),
+    }))
     await pause(1000 * seconds)
     const times = shares.map(({ copier, broker }) => ({ copier: copier(), broker: broker(), idle: idle() }))
     const reports = await this.load.report()

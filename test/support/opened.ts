@@ -1,7 +1,7 @@
 // Things that a suite opened and must close again, also when opening the next one fails; used by suites.
 import type { TestContext } from 'node:test'
 
-interface Closable {
+export interface Closable {
   readonly close: () => Promise<void>
 }
 
