@@ -62,9 +62,9 @@ export class PartitionFetch {
   backlog: Backlog | undefined
   /** True if the last report to the sink was a transient error or a throttle, which any response ends. */
   awaitsResponse = false
-  /** When the current call to the sink began, if it has to wait. */
+  /** When the current call to the sink began. */
   deliveringSinceMs = 0
-  /** Grows when records are discarded because the sink is busy, and falls by one with each call of the sink. */
+  /** Grows when records are discarded because the sink is busy or behind, and falls by one with each call of the sink. */
   discardDebt = 0
   /** The number of the last response that had records for it. */
   servedIn = 0

@@ -4,6 +4,24 @@ import { type TestContext, test } from 'node:test'
 import { BATCH_BYTES } from '../fakes/fake-fetch.ts'
 import { FakeSink } from '../fakes/fake-sink.ts'
 import { startBench } from '../fakes/fetch-bench.ts'
+import { FetchSlot } from './fetch-slot.ts'
+
+/** Two slots, with two caught-up partitions each. Their sinks return no promise. */
+async function quickSinks(t: TestContext) {
+  const bench = await startBench(t, { fetch: { connectionsPerBroker: 2 } })
+  const { kafka, source, until, pass } = bench
+  kafka.latencyMs = 50
+  const { topicId, partitions } = kafka.addTopic('orders', [1, 1, 1, 1])
+  const sinks = partitions.map((partition, index) => {
+    Object.assign(partition, { hasBatches: true })
+    const sink = Object.assign(new FakeSink({ topicId }), { entryBytes: BATCH_BYTES, waits: false })
+    source.fetcher.start('orders', index, sink)
+    return sink
+  })
+  await until(() => sinks.every(sink => sink.batches.length > 0))
+  await pass(2000)
+  return { ...bench, sinks, partitions }
+}
 
 /** The sink has offset 0, and its call has not ended. */
 async function busySink(t: TestContext) {
@@ -70,17 +88,7 @@ test('the next request is sent before a quick sink is called, and its response i
 })
 
 test('a partition that is stopped between its response and the call of its sink gets no records', async t => {
-  const { kafka, source, until, pass } = await startBench(t, { fetch: { connectionsPerBroker: 2 } })
-  kafka.latencyMs = 50
-  const { topicId, partitions } = kafka.addTopic('orders', [1, 1, 1, 1])
-  const sinks = partitions.map((partition, index) => {
-    Object.assign(partition, { hasBatches: true })
-    const sink = Object.assign(new FakeSink({ topicId }), { entryBytes: BATCH_BYTES, waits: false })
-    source.fetcher.start('orders', index, sink)
-    return sink
-  })
-  await until(() => sinks.every(sink => sink.batches.length > 0))
-  await pass(200)
+  const { kafka, source, sinks, until } = await quickSinks(t)
   const stops: Promise<void>[] = []
   for (const [index, sink] of sinks.entries()) {
     sink.decide = () => {
@@ -95,6 +103,36 @@ test('a partition that is stopped between its response and the call of its sink 
     sinks.flatMap(sink => sink.received),
     [0],
   )
+})
+
+test('a partition whose route changes during a request misses no poll', async t => {
+  const enqueued = t.mock.method(FetchSlot.prototype, 'enqueue').mock
+  const { kafka, sinks, partitions, until, clock } = await quickSinks(t)
+  for (const slot of new Set(enqueued.calls.map(call => call.this))) slot.reroute()
+  kafka.append('orders', 0, 1)
+  await until(() => sinks[0].offset === 1)
+  const sinceMs = clock.monotonicMs()
+  // This append does not end a poll of the other partitions.
+  partitions[0].end++
+  await until(() => sinks[0].offset === 2)
+  const tookMs = clock.monotonicMs() - sinceMs
+  ok(tookMs < 100, `the record took ${tookMs} ms`)
+})
+
+test('only the first refusal of a quick sink waits for a poll at the wrong offset', async t => {
+  const { kafka, sink, endCall, until, clock } = await busySink(t)
+  endCall()
+  sink.waits = false
+  const refusedAtMs: number[] = []
+  sink.decide = () => {
+    if (sink.offset === 1 || refusedAtMs.push(clock.monotonicMs()) === 4) return 'continue'
+    sink.offset = 1
+    return { retryAfterMs: 100 }
+  }
+  kafka.append('orders', 0, 1)
+  await until(() => sink.offset === 2)
+  const tookMs = refusedAtMs[3] - refusedAtMs[1]
+  ok(tookMs < 400, `two attempts took ${tookMs} ms`)
 })
 
 // The last call does not predict the next if the destination takes about as long as a round trip to the source.

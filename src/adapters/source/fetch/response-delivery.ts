@@ -79,8 +79,7 @@ export class ResponseDelivery {
     const postponed: { readonly polled: PolledPartition; readonly batches: FetchedBatches }[] = []
     if (response.roundTripMs >= DISTANT_MS)
       afterMicrotasks(() => {
-        for (const { polled, batches } of postponed)
-          this.#follow(polled, batches, response, callSink(polled.partition, batches))
+        for (const { polled, batches } of postponed) this.#callPostponed(polled, batches, response)
       })
     response.responses.forEach(({ polled, part }) => {
       const { partition } = polled
@@ -118,6 +117,7 @@ export class ResponseDelivery {
     if (batches.records.length > 0) partition.servedIn = this.#responses
     if (isDistant && !isCaughtUp) partition.backlog = backlogOf(batches)
     partition.beginCall()
+    partition.deliveringSinceMs = receivedMs
     if (partition.discardDebt > 0) partition.discardDebt--
     const staysIfQuick = isCaughtUp && mayStay(polled, response)
     if (staysIfQuick && isDistant && partition.discardDebt < CALLS_PER_DISCARD) {
@@ -129,6 +129,17 @@ export class ResponseDelivery {
     else fetches.take(partition)
     this.#follow(polled, batches, response, outcome)
     return false
+  }
+
+  /**
+   * A sink that refuses records has to wait for the end of the poll at the wrong offset. The mirror of a progress topic
+   * refuses them often, so its next calls precede the request again.
+   */
+  #callPostponed(polled: PolledPartition, batches: FetchedBatches, response: ReceivedFetch): void {
+    const { partition } = polled
+    const outcome = callSink(partition, batches)
+    this.#follow(polled, batches, response, outcome)
+    if (!polled.isPolled && !(outcome instanceof Promise)) partition.discardDebt += 2 * CALLS_PER_DISCARD
   }
 
   #follow(
@@ -147,7 +158,6 @@ export class ResponseDelivery {
     response: ReceivedFetch,
     call: Promise<SinkOutcome>,
   ): void {
-    polled.partition.deliveringSinceMs = response.receivedMs
     const conclude = (outcome: SinkOutcome): void => this.#conclude(polled, batches, response, outcome)
     call.then(conclude, failed => conclude({ failed }))
   }
