@@ -9,6 +9,8 @@ export interface SourceMetrics extends MetricsSource {
 
 /** Links with series of their own: names that are only tried out leave some behind. */
 const linksMax = 500
+/** One observation in each round would find the histogram's code out of the CPU's caches, and cost 50 µs. */
+const PENDING_MAX = 256
 
 export function sourceMetrics(): SourceMetrics {
   const registry = new Registry()
@@ -21,12 +23,21 @@ export function sourceMetrics(): SourceMetrics {
     registers: [registry],
   })
   const links = new Set<string>()
-  return {
-    observe: ({ linkName: name, api, ms }) => {
+  const pending: ObservedRequest[] = []
+  const observePending = (): void => {
+    for (const { linkName: name, api, ms } of pending.splice(0)) {
       if (links.size < linksMax) links.add(name)
       const link = links.has(name) ? name : ''
       seconds.observe({ link, request: api.startsWith('Fetch') ? 'fetch' : 'other' }, ms / 1000)
+    }
+  }
+  return {
+    observe(request) {
+      if (pending.push(request) === PENDING_MAX) observePending()
     },
-    text: () => registry.metrics(),
+    text() {
+      observePending()
+      return registry.metrics()
+    },
   }
 }
