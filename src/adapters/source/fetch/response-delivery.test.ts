@@ -108,13 +108,13 @@ test('a partition that is stopped between its response and the call of its sink 
 test('a partition whose route changes during a request misses no poll', async t => {
   const enqueued = t.mock.method(FetchSlot.prototype, 'enqueue').mock
   const { kafka, sinks, partitions, until, clock } = await quickSinks(t)
-  for (const slot of new Set(enqueued.calls.map(call => call.this))) slot.reroute()
+  for (const slot of new Set(enqueued.calls.map(call => call.this as FetchSlot))) slot.reroute()
   kafka.append('orders', 0, 1)
-  await until(() => sinks[0].offset === 1)
+  await until(() => sinks[0]?.offset === 1)
   const sinceMs = clock.monotonicMs()
   // This append does not end a poll of the other partitions.
-  partitions[0].end++
-  await until(() => sinks[0].offset === 2)
+  Object.assign(partitions[0] ?? {}, { end: 2 })
+  await until(() => sinks[0]?.offset === 2)
   const tookMs = clock.monotonicMs() - sinceMs
   ok(tookMs < 100, `the record took ${tookMs} ms`)
 })
@@ -131,7 +131,7 @@ test('only the first refusal of a quick sink waits for a poll at the wrong offse
   }
   kafka.append('orders', 0, 1)
   await until(() => sink.offset === 2)
-  const tookMs = refusedAtMs[3] - refusedAtMs[1]
+  const tookMs = Number(refusedAtMs[3]) - Number(refusedAtMs[1])
   ok(tookMs < 400, `two attempts took ${tookMs} ms`)
 })
 
