@@ -10,7 +10,7 @@ import { continuedEntry } from './forwarded-producers.ts'
 import type { LogContents } from './log-contents.ts'
 import { LogError } from './log-error.ts'
 import { checkProducer, follows, type ProducerVerdict, sequenceRefusal } from './producer-check.ts'
-import { RELATIVE_OFFSET_MAX } from './segment.ts'
+import { RELATIVE_OFFSET_MAX, type WriteRoute } from './segment.ts'
 
 /** Where appended batches lie. */
 export interface Appended {
@@ -76,8 +76,7 @@ export function appendMirror(
   options: {
     leaderEpoch: number
     expectedEndOffset: number
-    /** The batches may bypass the page cache. */
-    uncached: boolean
+    route: WriteRoute
     /** Runs the write with the log restarted at the base of a first batch that starts below the log end. */
     beginInside: (baseOffset: number, write: () => Pending) => Promise<void>
   },
@@ -94,7 +93,7 @@ export function appendMirror(
   const how = {
     together: false,
     lastOffset,
-    uncached: options.uncached,
+    route: options.route,
     leaderEpoch: options.leaderEpoch,
     baseOffset,
   }
@@ -219,7 +218,7 @@ export function writeBatches(contents: LogContents, batches: Buffer, how: WriteO
 interface WriteOptions {
   readonly together: boolean
   readonly lastOffset: number
-  readonly uncached?: boolean
+  readonly route?: WriteRoute
 }
 
 async function writeAndRoll(contents: LogContents, batches: Buffer, how: WriteOptions): Promise<void> {
@@ -270,8 +269,8 @@ function runEnd(contents: LogContents, batches: Buffer, start: number, { togethe
   return end
 }
 
-function writeRun(contents: LogContents, run: Buffer, { uncached }: WriteOptions): Pending {
-  const writing = contents.segments.active.write(run, uncached)
+function writeRun(contents: LogContents, run: Buffer, { route }: WriteOptions): Pending {
+  const writing = contents.segments.active.write(run, route)
   return writing ? writing.then(noteRun.bind(undefined, contents, run)) : noteRun(contents, run)
 }
 

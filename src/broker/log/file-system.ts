@@ -3,6 +3,7 @@
  * one of tests.
  */
 
+import type { Pending } from '../../core/async/maybe-promise.ts'
 import { systemCode } from './log-error.ts'
 
 /**
@@ -26,7 +27,14 @@ export interface LogFile {
    * use `write`, which also reports any error.
    */
   tryWrite?(bytes: Buffer, position: number): boolean
-  /** The same for a read of bytes that were written lately. True if it has filled `buffer`. */
+  /**
+   * Appends through the journal (`append-journal.ts`), if that is cheaper than a write. `position` must be the end of
+   * the file. Until `writeBack`, only this handle can read the bytes.
+   */
+  tryJournal?(bytes: Buffer, position: number): boolean
+  /** Writes the journaled bytes to the file. Every change and `sync` begin with this, but only here is a failure harmless. */
+  writeBack?(): Pending
+  /** As `tryWrite`, for a read of bytes that were written lately. True if it has filled `buffer`. */
   tryRead?(buffer: Buffer, position: number): boolean
   /** Like `write`, for bytes that will not be read soon: they may bypass the page cache. They still need `sync`. */
   writeUncached(bytes: Buffer, position: number): Promise<void>
@@ -43,6 +51,8 @@ export interface LogFile {
 export interface FileSystem {
   /** False while syncs keep its threads busy: another one would only wait. */
   readonly takesMoreSyncs?: boolean
+  /** Enables `tryJournal` for the files in this directory, which must have no journal. */
+  startJournal?(directory: string): void
   /** A handle of an existing file. Operations reject with ENOENT if there is none. */
   file(path: string): LogFile
   /** Creates an empty file, or empties an existing one. */

@@ -21,6 +21,7 @@ import {
 } from './file-names.ts'
 import type { FileSystem } from './file-system.ts'
 import { IndexCache } from './index-cache.ts'
+import { JOURNAL_FILE, removeJournal, replayJournal } from './journal-replay.ts'
 import type { LogCheckpoint } from './log-checkpoint.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogError } from './log-error.ts'
@@ -128,6 +129,12 @@ export class LogStore {
     await markTails(fs, options, meta)
     const shutdown = await loadCleanShutdown(fs, directory)
     const names = (await fs.list(directory)) ?? []
+    if (names.includes(JOURNAL_FILE)) {
+      // A clean stop leaves no journal, so Kafka or an earlier release has used the directory since it was written.
+      if (!shutdown) await replayJournal(fs, directory, options.logger)
+      await removeJournal(fs, directory)
+    }
+    fs.startJournal?.(directory)
     for (const name of names.filter(isDeletedDirectory)) await fs.removeDirectory(`${directory}/${name}`)
     const store = new LogStore(options, fs, {
       meta,

@@ -236,6 +236,8 @@ export class LogWriter {
     const closing = [...rolled]
     const { pending } = snapshots
     for (const segment of closing) await segment.save()
+    const writingBack = active.file.writeBack?.()
+    if (writingBack) await writingBack
     try {
       for (const segment of closing) await segment.syncAll()
       await active.file.sync()

@@ -3,12 +3,14 @@ import * as fs from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type Clock, systemClock } from '../../core/async/clock.ts'
+import type { Pending } from '../../core/async/maybe-promise.ts'
+import { AppendJournal, HELD_BYTES_MAX, type JournaledFile } from './append-journal.ts'
 import { CallingThread } from './calling-thread.ts'
 import { BLOCK_BYTES, type DirectCalls, DirectWriter } from './direct-writer.ts'
 import type { FileSystem, LogFile } from './file-system.ts'
+import { removeJournal } from './journal-replay.ts'
 import { systemCode } from './log-error.ts'
 import { OpenFiles, type Reopenable } from './open-files.ts'
-import { NOT_KEPT, RecentWrites } from './recent-writes.ts'
 
 /** Files kept open at once by default; a log has three to four, and only those in use need one. */
 const OPEN_FILES_MAX = 2000
@@ -40,17 +42,17 @@ export interface NodeFileSystem extends FileSystem {
  * `directCalls`, every write goes through the page cache.
  */
 export function nodeFileSystem(
-  options: { openFilesMax?: number; clock?: Clock; directCalls?: DirectCalls | undefined } = {},
+  options: { openFilesMax?: number; clock?: Clock; directCalls?: DirectCalls | undefined; journalBytes?: number } = {},
 ): NodeFileSystem {
   const shared: Shared = {
     open: new OpenFiles(options.openFilesMax ?? OPEN_FILES_MAX),
     callingThread: new CallingThread(options.clock ?? systemClock),
     direct: options.directCalls && new DirectWriter(options.directCalls),
-    recent: new RecentWrites(),
+    journal: undefined,
     blocking: false,
     syncs: 0,
   }
-  return {
+  const disk: NodeFileSystem = {
     get takesMoreSyncs() {
       return shared.syncs < SYNCS_MAX
     },
@@ -59,6 +61,11 @@ export function nodeFileSystem(
     },
     set blocking(blocking: boolean) {
       shared.blocking = blocking
+    },
+    startJournal(directory) {
+      const remove = (): Promise<void> => removeJournal(disk, directory)
+      const { callingThread } = shared
+      shared.journal = new AppendJournal({ directory, callingThread, remove, capacityBytes: options.journalBytes })
     },
     file: path => new NodeFile(path, shared),
     async create(path) {
@@ -85,6 +92,7 @@ export function nodeFileSystem(
     removeDirectory: path => promises.rm(path, { recursive: true, force: true }),
     syncDirectory,
   }
+  return disk
 }
 
 async function syncDirectory(path: string): Promise<void> {
@@ -109,7 +117,7 @@ async function present<T>(send: () => Promise<T>): Promise<T | undefined> {
 interface Shared {
   readonly open: OpenFiles
   readonly callingThread: CallingThread
-  readonly recent: RecentWrites
+  journal: AppendJournal | undefined
   readonly direct: DirectWriter | undefined
   blocking: boolean
   /** Under way. */
@@ -118,8 +126,16 @@ interface Shared {
 
 type Transfer = (descriptor: number, bytes: Buffer, offset: number, length: number, position: number) => number
 
-class NodeFile implements LogFile, Reopenable {
+/** For a write-back in the calling thread. */
+const SCRATCH = Buffer.allocUnsafeSlow(HELD_BYTES_MAX)
+
+class NodeFile implements LogFile, Reopenable, JournaledFile {
   readonly path: string
+  heldFrom = 0
+  heldBytes = 0
+  generation = 0
+  lastAt = 0
+  nameAt = 0
   listed = false
   older: Reopenable | undefined
   newer: Reopenable | undefined
@@ -130,12 +146,7 @@ class NodeFile implements LogFile, Reopenable {
   /** Runs on the descriptor that the other operations use. */
   #syncing: Promise<void> | undefined
   #closed = false
-  /** True once a reader has followed the end of the file. Only then is the last write worth a copy. */
-  #isFollowed = false
-  /** The place of that copy, and its range in the file. Any other operation forgets it. */
-  #keptAt = NOT_KEPT
-  #keptPosition = 0
-  #keptBytes = 0
+  #writingBack: Promise<void> | undefined
   #whenIdle: (() => void) | undefined
 
   constructor(path: string, shared: Shared) {
@@ -152,6 +163,18 @@ class NodeFile implements LogFile, Reopenable {
   }
 
   read(buffer: Buffer, position: number, expect?: 'cached'): Promise<number> {
+    const { heldFrom, heldBytes } = this
+    const from = Math.max(position, heldFrom)
+    const to = Math.min(position + buffer.length, heldFrom + heldBytes)
+    if (from >= to) return this.#readFile(buffer, position, expect)
+    // A write-back could fail, and a full disk must not prevent reads.
+    this.#held(from, buffer.subarray(from - position, to - position))
+    return this.#readFile(buffer.subarray(0, from - position), position, expect).then(count =>
+      count < from - position ? count : to - position,
+    )
+  }
+
+  #readFile(buffer: Buffer, position: number, expect?: 'cached'): Promise<number> {
     return this.#use(async descriptor => {
       let done = 0
       while (done < buffer.length) {
@@ -169,25 +192,51 @@ class NodeFile implements LogFile, Reopenable {
   }
 
   write(buffers: readonly Buffer[], position: number): Promise<void> {
-    return this.#use(descriptor => this.#writeCached(descriptor, buffers, position))
+    return this.#change(descriptor => this.#writeCached(descriptor, buffers, position))
   }
 
   tryWrite(bytes: Buffer, position: number): boolean {
-    const isWritten = this.#tryNow(fs.writeSync, bytes, position)
-    if (this.#isFollowed) {
-      this.#keptAt = isWritten && this.idle ? this.#shared.recent.keep(bytes) : NOT_KEPT
-      this.#keptPosition = position
-      this.#keptBytes = bytes.length
-    }
-    return isWritten
+    return this.#tryWriteBack() && this.#tryNow(fs.writeSync, bytes, position)
+  }
+
+  tryJournal(bytes: Buffer, position: number): boolean {
+    return !this.#closed && this.#shared.journal?.add(this, bytes, position) === true
   }
 
   tryRead(buffer: Buffer, position: number): boolean {
-    this.#isFollowed = true
-    const isLastWrite = position === this.#keptPosition && buffer.length === this.#keptBytes && !this.#closed
-    return (
-      (isLastWrite && this.#shared.recent.copy(this.#keptAt, buffer)) || this.#tryNow(fs.readSync, buffer, position)
-    )
+    const end = position + buffer.length
+    if (this.heldBytes === 0 || end <= this.heldFrom) return this.#tryNow(fs.readSync, buffer, position)
+    if (position < this.heldFrom || end > this.heldFrom + this.heldBytes) return false
+    this.#shared.journal?.copy(this, buffer, position)
+    return true
+  }
+
+  writeBack(): Pending {
+    if (this.#tryWriteBack()) return undefined
+    if (this.#writingBack) return this.#writingBack.then(() => this.writeBack())
+    const { heldFrom } = this
+    const bytes = this.#held(heldFrom, Buffer.allocUnsafe(this.heldBytes))
+    this.#writingBack = this.#use(descriptor => this.#writeCached(descriptor, [bytes], heldFrom))
+      .then(() => this.#shared.journal?.writtenBack(this, heldFrom + bytes.length))
+      .finally(() => {
+        this.#writingBack = undefined
+      })
+    return this.#writingBack
+  }
+
+  #tryWriteBack(): boolean {
+    const { heldFrom, heldBytes } = this
+    if (heldBytes === 0) return true
+    if (this.#writingBack) return false
+    const bytes = this.#held(heldFrom, SCRATCH.subarray(0, heldBytes))
+    const isWritten = this.#tryNow(fs.writeSync, bytes, heldFrom)
+    if (isWritten) this.#shared.journal?.writtenBack(this, heldFrom + heldBytes)
+    return isWritten
+  }
+
+  #held(position: number, target: Buffer): Buffer {
+    this.#shared.journal?.copy(this, target, position)
+    return target
   }
 
   #tryNow(call: Transfer, bytes: Buffer, position: number): boolean {
@@ -212,7 +261,7 @@ class NodeFile implements LogFile, Reopenable {
   writeUncached(bytes: Buffer, position: number): Promise<void> {
     const { direct } = this.#shared
     if (!direct || bytes.length < DIRECT_BYTES_MIN) return this.write([bytes], position)
-    return this.#use(async descriptor => {
+    return this.#change(async descriptor => {
       const from = (BLOCK_BYTES - (position % BLOCK_BYTES)) % BLOCK_BYTES
       const to = bytes.length - ((position + bytes.length) % BLOCK_BYTES)
       if (from > 0) await this.#writeCached(descriptor, [bytes.subarray(0, from)], position)
@@ -229,12 +278,15 @@ class NodeFile implements LogFile, Reopenable {
   }
 
   truncate(sizeBytes: number): Promise<void> {
-    return this.#use(descriptor => settle(done => fs.ftruncate(descriptor, sizeBytes, done)))
+    return this.#change(async descriptor => {
+      await this.#shared.journal?.forget(this)
+      await settle(done => fs.ftruncate(descriptor, sizeBytes, done))
+    })
   }
 
   /** The system tells a failure once per descriptor: syncs that overlap would hide it from each other. */
   sync(): Promise<void> {
-    return this.#use(async descriptor => {
+    return this.#change(async descriptor => {
       while (this.#syncing) {
         const own = this.#openAgain()
         if (own !== undefined) return await this.#sync(own).finally(() => fs.closeSync(own))
@@ -267,6 +319,8 @@ class NodeFile implements LogFile, Reopenable {
 
   async close(): Promise<void> {
     if (this.#closed) return
+    const forgetting = this.#shared.journal?.forget(this)
+    if (forgetting) return await forgetting.then(() => this.close())
     this.#closed = true
     if (this.#users > 0) {
       await new Promise<void>(resolve => {
@@ -286,10 +340,14 @@ class NodeFile implements LogFile, Reopenable {
     this.#descriptor = undefined
   }
 
+  /** Bytes that were written beyond the held range would leave a hole in the file if the process died. */
+  #change(operation: (descriptor: number) => Promise<void>): Promise<void> {
+    return this.writeBack()?.then(() => this.#use(operation)) ?? this.#use(operation)
+  }
+
   async #use<T>(operation: (descriptor: number) => Promise<T>, flags: number = fs.constants.O_RDWR): Promise<T> {
     if (this.#closed) throw Object.assign(new Error(`${this.path} is closed`), { code: 'EBADF' })
     this.#users++
-    this.#keptAt = NOT_KEPT
     try {
       if (this.#descriptor === undefined) await this.#openOnce(flags)
       this.#shared.open.touch(this)

@@ -31,12 +31,16 @@ import type { ProducerEntry } from './producer-entry.ts'
 import type { OpenTransaction } from './producer-state.ts'
 import { loadLog } from './recovery.ts'
 import { type RetentionRules, retentionEvidence } from './retention.ts'
+import type { WriteRoute } from './segment.ts'
 import { readSteadily } from './steady-read.ts'
 import { maxTimestamp, offsetForTimestamp, type TimestampedOffset } from './time-search.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
 import { beginAt, growTo, truncateLog } from './truncate-log.ts'
 import { truncationPoint } from './truncation.ts'
 import { loadTruncationDecision, saveTruncationDecision, type TruncationDecision } from './truncation-decision.ts'
+
+/** For a larger append, the journal's copies cost more than the system call that they save. */
+const JOURNALED_BYTES_MAX = 4096
 
 /**
  * Batches in Kafka's on-disk format. Changes of one log run one after the other; reads run beside them. Failures are
@@ -161,9 +165,13 @@ export class PartitionLog {
     }: { leaderEpoch: number; expectedEndOffset: number; unawaited?: boolean },
   ): MaybePromise<Appended> {
     const { beginInsideBatch: beginInside } = this.#writer
-    const uncached = unawaited === true && !this.#reader.isActive
-    const options = { leaderEpoch, expectedEndOffset, uncached, beginInside }
+    const options = { leaderEpoch, expectedEndOffset, route: this.#routeOf(batches, unawaited), beginInside }
     return this.#writer.appendNow(appendMirror.bind(undefined, this.#contents, batches, options))
+  }
+
+  #routeOf({ length }: Buffer, unawaited = false): WriteRoute {
+    if (length <= JOURNALED_BYTES_MAX) return 'journal'
+    return unawaited && !this.#reader.isActive ? 'direct' : 'cache'
   }
 
   /** Appends batches of the leader as they are, epochs included; otherwise like `appendMirror`. */

@@ -22,6 +22,9 @@ export interface FoundBatch {
   readonly lastOffset: number
 }
 
+/** Bytes go through the page cache, unless the file can take them through the journal or with direct I/O. */
+export type WriteRoute = 'cache' | 'journal' | 'direct'
+
 /** Index entries hold an int32. */
 export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 /** Most lookups end within an index interval. */
@@ -108,8 +111,12 @@ export class Segment {
    * Writes bytes at the end. On failure the segment is as before. Call `noteBatch` for each batch once this has
    * settled.
    */
-  write(bytes: Buffer, uncached = false): Pending {
-    if (this.#torn || !this.file.tryWrite?.(bytes, this.#sizeBytes)) return this.#writeAndWait(bytes, uncached)
+  write(bytes: Buffer, route: WriteRoute = 'cache'): Pending {
+    const { file } = this
+    const at = this.#sizeBytes
+    const isWritten =
+      !this.#torn && ((route === 'journal' && file.tryJournal?.(bytes, at)) || file.tryWrite?.(bytes, at))
+    if (!isWritten) return this.#writeAndWait(bytes, route === 'direct')
     this.#sizeBytes += bytes.length
     return undefined
   }
@@ -250,6 +257,7 @@ export class Segment {
   /** Writes what is only in memory; if that fails it can be tried again. */
   async save(): Promise<void> {
     await this.truncateTorn()
+    await this.file.writeBack?.()
     await this.indexes.save()
   }
 

@@ -65,8 +65,8 @@ export function parseRequestHeader(frame: Buffer, served: ServedApis): ParsedHea
     const { clientId } = RequestHeader.read(reader, api.requestHeaderVersion(apiVersion))
     const bodyStart = reader.position
     const responseHeaderVersion = api.responseHeaderVersion(apiVersion)
-    const rest = { bodyStart, responseHeaderVersion, unsupportedApiVersions: false }
-    return { apiKey, apiVersion, correlationId, clientId, ...rest }
+    const unsupportedApiVersions = false
+    return { apiKey, apiVersion, correlationId, clientId, bodyStart, responseHeaderVersion, unsupportedApiVersions }
   } catch (error) {
     throw new RequestRefused(`the header of ${api.name} version ${apiVersion} cannot be read: ${messageOf(error)}`)
   }

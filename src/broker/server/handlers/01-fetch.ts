@@ -26,7 +26,7 @@ import { ResponseMemory } from '../../replica/response-memory.ts'
 import { allowed, allowedOnCluster, isEverythingAllowed } from '../authorization.ts'
 import { currentLeader, type NodeEndpoint } from '../endpoints.ts'
 import type { SessionReader } from '../fetch-sessions/awake-partitions.ts'
-import { beginRound, type PartitionResult } from '../fetch-sessions/fetch-round.ts'
+import { beginRound, NO_SESSION, type PartitionResult } from '../fetch-sessions/fetch-round.ts'
 import type { SessionPartition } from '../fetch-sessions/session-partition.ts'
 import { topicKey } from '../fetch-sessions/session-partition.ts'
 import { type BrokerContext, handlerOf, type RequestOrigin } from '../handler.ts'
@@ -95,7 +95,7 @@ export const fetch = handlerOf(FetchApi, {
     return {
       throttleTimeMs: 0,
       errorCode,
-      ...(version >= 7 ? { sessionId } : {}),
+      sessionId: version >= 7 ? sessionId : NO_SESSION,
       responses: byTopic(included, { origin, image: broker.controller.image, endpoints }),
       nodeEndpoints: [...endpoints.values()],
     }

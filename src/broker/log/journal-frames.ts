@@ -1,0 +1,127 @@
+/**
+ * The format of the append journal, which is the same in memory and on disk. Integers are little-endian.
+ *
+ *     frame  CRC-32C of the rest (4), size of the whole frame (4), generation (4), entries
+ *     entry  place of its file's name entry (4), place of the file's previous entry (4), length (4), position (8), bytes
+ *
+ * A place is a byte offset in the journal. A name entry refers to itself, and its bytes are the file's relative path.
+ * Each generation overwrites the previous one from the start.
+ */
+import { crc32c } from '../../kafka/protocol/batches/crc32c.ts'
+
+const FRAME = { crc: 0, size: 4, generation: 8, entries: 12 }
+const ENTRY = { name: 0, previous: 4, length: 8, position: 12, bytes: 20 }
+
+export const NO_ENTRY = -1
+
+export interface JournaledAppend {
+  readonly name: string
+  readonly position: number
+  readonly bytes: Buffer
+}
+
+export class JournalFrames {
+  readonly #bytes: Buffer
+  readonly #view: DataView
+  #generation = 1
+  /** The start of the frame that is being filled. */
+  #frameAt = 0
+  #end = FRAME.entries
+
+  constructor(capacityBytes: number) {
+    this.#bytes = Buffer.allocUnsafeSlow(capacityBytes)
+    this.#view = viewOf(this.#bytes)
+  }
+
+  get generation(): number {
+    return this.#generation
+  }
+
+  get isFrameEmpty(): boolean {
+    return this.#end === this.#frameAt + FRAME.entries
+  }
+
+  /** True if an append of this size fits together with a name entry. */
+  hasRoom(bytes: number): boolean {
+    return this.#end + 2 * ENTRY.bytes + bytes <= this.#bytes.length
+  }
+
+  /** Returns the place of the entry. */
+  addName(name: Buffer): number {
+    return this.add(this.#end, NO_ENTRY, 0, name)
+  }
+
+  /** Returns the place of the entry. */
+  add(nameAt: number, previousAt: number, position: number, bytes: Buffer): number {
+    const view = this.#view
+    const at = this.#end
+    view.setInt32(at + ENTRY.name, nameAt, true)
+    view.setInt32(at + ENTRY.previous, previousAt, true)
+    view.setInt32(at + ENTRY.length, bytes.length, true)
+    view.setFloat64(at + ENTRY.position, position, true)
+    this.#bytes.set(bytes, at + ENTRY.bytes)
+    this.#end = at + ENTRY.bytes + bytes.length
+    return at
+  }
+
+  /** Fills `target` with a file's bytes from `position` on. The entries up to `lastAt` must have all of them. */
+  copy(lastAt: number, target: Buffer, position: number): void {
+    const view = this.#view
+    let end = position + target.length
+    for (let at = lastAt; end > position; at = view.getInt32(at + ENTRY.previous, true)) {
+      const start = view.getFloat64(at + ENTRY.position, true)
+      if (start >= end) continue
+      const from = Math.max(start, position)
+      const shift = at + ENTRY.bytes - start
+      this.#bytes.copy(target, from - position, shift + from, shift + end)
+      end = from
+    }
+  }
+
+  /** Completes the frame, and begins the next. */
+  seal(): { readonly at: number; readonly frame: Buffer } {
+    const at = this.#frameAt
+    const frame = this.#bytes.subarray(at, this.#end)
+    this.#view.setUint32(at + FRAME.size, frame.length, true)
+    this.#view.setUint32(at + FRAME.generation, this.#generation, true)
+    this.#view.setUint32(at + FRAME.crc, crc32c(frame.subarray(FRAME.size)), true)
+    this.#frameAt = this.#end
+    this.#end += FRAME.entries
+    return { at, frame }
+  }
+
+  beginGeneration(): void {
+    this.#generation++
+    this.#frameAt = 0
+    this.#end = FRAME.entries
+  }
+}
+
+/** The appends in their order, up to the first frame that is incomplete, damaged or of another generation. */
+export function* appendsIn(journal: Buffer): Generator<JournaledAppend> {
+  const view = viewOf(journal)
+  const bytesAt = (at: number): Buffer =>
+    journal.subarray(at + ENTRY.bytes, at + ENTRY.bytes + view.getInt32(at + ENTRY.length, true))
+  for (let frameAt = 0; isIntact(journal, frameAt); frameAt += view.getUint32(frameAt + FRAME.size, true)) {
+    const end = frameAt + view.getUint32(frameAt + FRAME.size, true)
+    for (let at = frameAt + FRAME.entries; at < end; at += ENTRY.bytes + bytesAt(at).length) {
+      const nameAt = view.getInt32(at + ENTRY.name, true)
+      if (nameAt === at) continue
+      const position = view.getFloat64(at + ENTRY.position, true)
+      yield { name: bytesAt(nameAt).toString(), position, bytes: bytesAt(at) }
+    }
+  }
+}
+
+function isIntact(journal: Buffer, at: number): boolean {
+  if (at + FRAME.entries > journal.length) return false
+  const size = journal.readUInt32LE(at + FRAME.size)
+  return (
+    size > FRAME.entries &&
+    at + size <= journal.length &&
+    journal.readUInt32LE(at + FRAME.generation) === journal.readUInt32LE(FRAME.generation) &&
+    journal.readUInt32LE(at + FRAME.crc) === crc32c(journal.subarray(at + FRAME.size, at + size))
+  )
+}
+
+const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView => new DataView(buffer, byteOffset, length)
