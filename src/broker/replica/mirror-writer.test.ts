@@ -66,7 +66,8 @@ test('batches bypass the page cache only while no consumer or follower would rea
   const { bench, partition, mirror, append, batches } = await openMirror()
   const bypasses = async (): Promise<boolean> => {
     const before = bench.fs.uncachedBytes
-    await append(batchAt(mirror.state().logEndOffset))
+    const records = [{ timestamp: 1n, key: null, value: Buffer.alloc(5000) }]
+    await append(buildBatch({ baseOffset: mirror.state().logEndOffset, records }))
     return bench.fs.uncachedBytes > before
   }
   strictEqual(await bypasses(), true)
