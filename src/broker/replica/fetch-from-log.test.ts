@@ -7,6 +7,7 @@ import { errorName } from '../../kafka/protocol/errors.ts'
 import { abortedIn, append, data, offsets, query, target, turns } from './fakes/fetches.ts'
 import { assignmentOf, PartitionBench } from './fakes/open-partition.ts'
 import { fetchFromLog } from './fetch-from-log.ts'
+import { withoutPeers } from './leading/leader-context.ts'
 
 test('reads whole batches from the fetch offset on, with the ends of the log', async () => {
   const bench = new PartitionBench()
@@ -109,6 +110,30 @@ test('a consumer sees up to the high watermark, a follower up to the log end', a
   }
   deepStrictEqual(await as(-1), [0])
   deepStrictEqual(await as(2), [0, 1])
+  await bench.close()
+})
+
+test('only a Kafka broker that is the only follower gets the high watermark together with the records', async () => {
+  const bench = new PartitionBench()
+  const ofNodes = { ...withoutPeers, isKafkaBroker: () => false }
+  const cases = [
+    { topic: 'sole', assignment: { replicas: [1, 2], isr: [1, 2] }, expected: 1 },
+    { topic: 'outside', assignment: { replicas: [1, 2], isr: [1] }, settings: { minInsyncReplicas: 2 }, expected: 0 },
+    { topic: 'several', assignment: { replicas: [1, 2, 3], isr: [1, 2, 3] }, expected: 0 },
+    { topic: 'node', assignment: { replicas: [1, 2], isr: [1, 2] }, context: ofNodes, expected: 0 },
+  ]
+  for (const { expected, ...options } of cases) {
+    const partition = await bench.open(options)
+    await append(bench, partition)
+    await append(bench, partition)
+    const first = query([target(partition, { partitionBytesMax: 1 })], { replicaId: 2 })
+    const [fetched] = await fetchFromLog(bench, first, bench.clock)
+    deepStrictEqual(
+      [offsets(fetched), fetched?.highWatermark, partition.highWatermark],
+      [[0], expected, 0],
+      options.topic,
+    )
+  }
   await bench.close()
 })
 

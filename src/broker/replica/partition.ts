@@ -246,6 +246,11 @@ export class Partition extends Replica {
     return this.#replicas.lacks(replicaId, offsets)
   }
 
+  /** If true, the response with these records may carry their end as the high watermark, which saves a round trip. */
+  commitOnArrival(replicaId: number, endOffset: number): boolean {
+    return this.#replicas.commitOnArrival(replicaId, endOffset)
+  }
+
   sentToFollower(replicaId: number, offsets: SentOffsets): void {
     this.#replicas.recordSent(replicaId, offsets)
   }

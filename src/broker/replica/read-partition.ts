@@ -167,6 +167,12 @@ function withRecords(
   // The log start may have moved since.
   if (found.kind === 'offset-out-of-range') throw outOfRange(snapshot.partition, snapshot.fetchOffset)
   response.records = ofFollower(limits.query) ? forFollower(found.records, snapshot, limits) : found.records
+  // A follower lowers the high watermark to its own log end.
+  if (
+    found.nextOffset > response.highWatermark &&
+    snapshot.led?.commitOnArrival(limits.query.replicaId, found.nextOffset)
+  )
+    response.highWatermark = found.nextOffset
   response.abortedTransactions &&= found.aborted ?? []
   return response
 }

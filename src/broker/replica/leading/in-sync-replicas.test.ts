@@ -163,3 +163,19 @@ test("after a truncation, a follower's old records do not count for the new ones
   fetched(2, 60, 60)
   strictEqual(replicas.end(60), 60)
 })
+
+test('a replica that is added must have what the only follower may have exposed before its next fetch', () => {
+  const { replicas, assignment, fetched } = bench()
+  const follow = (change: Partial<typeof assignment>) => replicas.follow({ ...assignment, ...change }, 120)
+  for (const change of [{}, { isr: [9, 1] }, { replicas: [9, 1], isr: [9] }]) {
+    follow(change)
+    strictEqual(replicas.commitOnArrival(1, 130), false)
+  }
+  follow({ replicas: [9, 1], isr: [9, 1] })
+  strictEqual(replicas.commitOnArrival(1, 120), true)
+  follow({ isr: [9, 1] })
+  fetched(2, 119, 130)
+  strictEqual(replicas.expandBy(2, { logEndOffset: 130, highWatermark: 100 }), false)
+  fetched(2, 120, 130)
+  strictEqual(replicas.expandBy(2, { logEndOffset: 130, highWatermark: 100 }), true)
+})

@@ -25,6 +25,8 @@ export class InSyncReplicas {
   #proposal: IsrProposal | undefined
   /** A follower must reach this offset to join the ISR, because the previous leader may have committed up to it. */
   #epochStart: number
+  /** The same for the highest offset that `commitOnArrival` has allowed. */
+  #arrivalEnd = 0
 
   constructor(options: {
     readonly brokerId: number
@@ -95,6 +97,7 @@ export class InSyncReplicas {
   /** After a truncation, the epoch starts no later than the new log end. */
   truncated(logEndOffset: number): void {
     this.#epochStart = Math.min(this.#epochStart, logEndOffset)
+    this.#arrivalEnd = Math.min(this.#arrivalEnd, logEndOffset)
     for (const follower of this.#followers) {
       follower.sharedEnd = Math.min(follower.sharedEnd, logEndOffset)
       follower.mayHaveTruncatedRecords = true
@@ -133,14 +136,26 @@ export class InSyncReplicas {
     return end
   }
 
+  /**
+   * True if the records below `endOffset` are committed as soon as this follower has them, because it is an in-sync Kafka
+   * broker and the only follower. A replica that is added later must then have them to join the ISR.
+   */
+  commitOnArrival(replicaId: number, endOffset: number): boolean {
+    const { replicas, isr } = this.#assignment
+    const isLast = replicas.length === 2 && !this.#proposal && isr.includes(replicaId)
+    if (!isLast || !this.#context.isKafkaBroker(replicaId)) return false
+    this.#arrivalEnd = Math.max(this.#arrivalEnd, endOffset)
+    return true
+  }
+
   /** Proposes adding the follower if it is in sync. Returns false if there is nothing to propose. */
   expandBy(replicaId: number, leader: LeaderOffsets): boolean {
     const { isr } = this.#assignment
     const follower = this.#follower(replicaId)
     if (this.#proposal || !follower || isr.includes(replicaId)) return false
     if (!this.#context.isEligible(replicaId, follower.brokerEpoch)) return false
-    if (follower.endOffset < Math.max(leader.highWatermark, Math.min(this.#epochStart, leader.logEndOffset)))
-      return false
+    const exposedEnd = Math.min(Math.max(this.#epochStart, this.#arrivalEnd), leader.logEndOffset)
+    if (follower.endOffset < Math.max(leader.highWatermark, exposedEnd)) return false
     return this.#propose([...isr, replicaId])
   }
 

@@ -66,6 +66,28 @@ test('a consumer that waits for many bytes reads each record once', async t => {
   equal(reads.callCount(), 1)
 })
 
+test("a round's records reach the only follower in one response, and no other follows", async t => {
+  const { node, clock } = await largeSession(t)
+  for (const topic of TOPICS) {
+    const partition = node.partition(topic)
+    await partition.lead({ ...partition.assignment, replicas: [1, 2], isr: [1, 2] })
+  }
+  const follower = new SessionClient(node)
+  const fetch = (want: Record<string, number>) => follower.fetch({ want, replicaId: 2, version: 15, maxWaitMs: 500 })
+  const round = async (topics: readonly string[]) => {
+    const partitions = topics.map(topic => node.partition(topic))
+    for (const { log, leaderEpoch } of partitions) await log.appendAsLeader(batch(), { leaderEpoch })
+    for (const partition of partitions) partition.appended(BATCH_BYTES)
+  }
+  await round(['t1', 't2'])
+  await fetch(Object.fromEntries(TOPICS.map(topic => [topic, 0])))
+  const waiting = fetch({ t1: 1, t2: 1 })
+  await clock.advance(10)
+  equal(node.partition('t1').highWatermark, 1)
+  await round(['t1', 't3'])
+  deepEqual(await waiting, { t1: BATCH_BYTES, t3: BATCH_BYTES })
+})
+
 test('a session that its client has abandoned leaves no watcher', async t => {
   const { node, clock } = await largeSession(t)
   const partition = node.partition('t0')

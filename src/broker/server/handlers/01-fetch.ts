@@ -63,13 +63,13 @@ export const fetch = handlerOf(FetchApi, {
     const memory = new ResponseMemory(broker.responseBudget, client.signal, broker.responseBuffers)
     progress.onResponseSent(() => memory.release())
     const deadlineMs = clock.monotonicMs() + request.maxWaitMs
-    const read = async (): Promise<Read[]> => {
+    const read = async (waits = true): Promise<Read[]> => {
       const reads = round.wanted(reader).map(wanted => resolve(origin.image, wanted, readable))
       const isRedirected = replicaId === CONSUMER_REPLICA_ID && redirect(broker, request, { reads, origin })
       const all = reads.map(({ target }) => target)
       const targets = all.every(target => target !== undefined) ? all : all.filter(target => target !== undefined)
       // Whoever is sent elsewhere need not wait for the others.
-      const maxWaitMs = isRedirected ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
+      const maxWaitMs = isRedirected || !waits ? 0 : Math.ceil(deadlineMs - clock.monotonicMs())
       const onWake = reads.length < (round.session?.size ?? 0) ? awake?.onWake : undefined
       const fetched = await readTargets(broker, request, { reader, targets, origin, memory, maxWaitMs, onWake })
       let index = 0
@@ -78,19 +78,24 @@ export const fetch = handlerOf(FetchApi, {
       })
       return reads
     }
-    let responses = await read()
     const mayWait = (): boolean => clock.monotonicMs() < deadlineMs && !client.signal.aborted
+    // A request that waits for more bytes would read all its records again whenever a partition wakes.
+    const sleeper = request.minBytes <= 1 ? awake : undefined
+    const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
+    const sleepIfQuiet = (read: Read): void => sleeper?.sleepIfQuiet(read.wanted, read, parts)
+    // A follower's request names the partitions of its last response. Those without news sleep before it waits, so
+    // that the next response has all partitions of a mirror's round.
+    const sleepsFirst = sleeper !== undefined && replicaId >= 0
+    let responses = await read(!sleepsFirst)
+    if (sleepsFirst && mayWait() && !isDue(responses, request, reader)) {
+      responses.forEach(sleepIfQuiet)
+      responses = await read()
+    }
     while (awake?.hasWoken && mayWait() && !isDue(responses, request, reader)) responses = await read()
     const bytes = responses.reduce((sum, { result }) => sum + PARTITION_BYTES + result.records.length, 0)
     const mayRespond = replicaId >= 0 || (origin.throttle?.mayFetch(bytes) ?? true)
     const { errorCode, sessionId, included } = mayRespond ? round.conclude(responses) : round.postpone()
-    // A request that waits for more bytes would read all its records again whenever a partition wakes.
-    if (awake && mayRespond && errorCode === ErrorCode.NONE && request.minBytes <= 1) {
-      const parts = { reader, replicas, clock, sleepMsMax: settings.followerLagMaxMs / 4 }
-      responses.forEach(read => {
-        awake.sleepIfQuiet(read.wanted, read, parts)
-      })
-    }
+    if (mayRespond && errorCode === ErrorCode.NONE) responses.forEach(sleepIfQuiet)
     const endpoints = new Map<number, NodeEndpoint>()
     return {
       throttleTimeMs: 0,
