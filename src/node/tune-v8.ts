@@ -14,10 +14,10 @@ const COLLECTOR = [
 /** The data path is a deep chain of small functions. */
 const INLINING = ['--max-inlined-bytecode-size=900', '--max-inlined-bytecode-size-cumulative=2500']
 
-/**
- * With a distant source, some code runs only 20 times a second. By default, it would be optimized after many minutes.
- * TurboFan keeps its threshold, because compiling the periodic tasks with it costs more than it saves.
- */
+/** TurboFan takes tens of milliseconds for a function, and saves about a microsecond for each call. */
+const LATE_TURBOFAN = '--invocation-count-for-turbofan=30000'
+
+/** With a distant source, some code runs only 20 times a second. By default, it would be optimized after many minutes. */
 const EARLY_OPTIMIZATION = [
   '--invocation-count-for-maglev=40',
   '--invocation-count-for-maglev-with-delay=60',
@@ -30,7 +30,7 @@ const START_MS = 20_000
 const YOUNG_BYTES_MAX = 32 * 1024 * 1024
 
 export function tuneV8(): void {
-  setFlags([...COLLECTOR, ...INLINING])
+  setFlags([...COLLECTOR, ...INLINING, LATE_TURBOFAN])
   setTimeout(setFlags, START_MS, EARLY_OPTIMIZATION).unref()
   limitYoungGeneration()
   // Node defines these with getters, which optimized code must call for every use.
