@@ -42,10 +42,13 @@ export interface Sample extends LoadReport {
   readonly idle: number
 }
 
-/** The tests' brokers run without the optimizing compiler. */
+/**
+ * The tests' brokers run without the optimizing compiler. A broker takes a third more CPU time while it first touches its
+ * heap, so these do that when they start.
+ */
 const BROKERS = {
   version: '4.3.1' as const,
-  jvmArguments: ['-Xms3g', '-Xmx3g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'],
+  jvmArguments: ['-Xms3g', '-Xmx3g', '-XX:+AlwaysPreTouch', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'],
   properties: { 'broker.session.timeout.ms': '60000', 'log.retention.ms': '-1' },
 }
 /** What the backlog benchmarks tune is left at MirrorMaker's default. */
