@@ -122,8 +122,9 @@ const segmentOf = (directory: string, partition: number) =>
   `${directory}/orders-${partition}/${segmentFileName(0, 'log')}`
 const NOTHING = Buffer.alloc(0)
 
-test('small appends reach their segments only with a flush, and survive a kill before that', () =>
+test('small appends reach their segments with a flush or after a pause, and survive a kill before that', t =>
   withSite({}, async site => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
     const batches = await Promise.all([0, 1, 2].map(partition => site.append(partition, `of ${partition}`)))
     const sizes = () => batches.map((_, partition) => statSync(segmentOf(site.directory, partition)).size)
     deepEqual(sizes(), [0, 0, 0])
@@ -131,6 +132,9 @@ test('small appends reach their segments only with a flush, and survive a kill b
     deepEqual(await site.afterKill(), batches)
     await site.log(1).flush()
     deepEqual(sizes(), [0, batches[1]?.length, 0])
+    t.mock.timers.tick(400)
+    while (sizes().includes(0)) await pause(1)
+    deepEqual(readFileSync(segmentOf(site.directory, 2)), batches[2])
   }))
 
 test('a clean stop leaves whole segments, and no journal', () =>
@@ -154,8 +158,9 @@ test('a replay brings back neither truncated records nor those of a deleted log'
     deepEqual(await site.afterKill(), [first, NOTHING, other])
   }))
 
-test('a replay completes a write-back that the kill has interrupted', () =>
+test('a replay completes a write-back that the kill has interrupted', t =>
   withSite({}, async site => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
     const whole = Buffer.concat([await site.append(0, 'a'), await site.append(0, 'b')])
     for (const bytes of [1, whole.length / 2, whole.length - 1]) {
       const [restored] = await site.afterKill(copy => writeFileSync(segmentOf(copy, 0), whole.subarray(0, bytes)))
@@ -163,8 +168,9 @@ test('a replay completes a write-back that the kill has interrupted', () =>
     }
   }))
 
-test('a replay ends before a frame that is incomplete or damaged', () =>
+test('a replay ends before a frame that is incomplete or damaged', t =>
   withSite({}, async site => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
     const first = await site.append(0, 'a')
     const firstFrameBytes = statSync(journalPath(site.directory)).size
     await site.append(1, 'b')
@@ -177,8 +183,9 @@ test('a replay ends before a frame that is incomplete or damaged', () =>
     deepEqual(await site.afterKill(copy => writeFileSync(journalPath(copy), journal.with(baseOffsetAt, 9))), expected)
   }))
 
-test('a journal does not change a directory that another program has used since', () =>
+test('a journal does not change a directory that another program has used since', t =>
   withSite({}, async site => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
     await site.append(0, 'a mirrored record')
     const stopped = await site.afterKill(copy => saveCleanShutdown(nodeFileSystem(), copy, -1))
     deepEqual(stopped, [NOTHING, NOTHING, NOTHING])
@@ -186,17 +193,17 @@ test('a journal does not change a directory that another program has used since'
     deepEqual(await site.afterKill(copy => writeFileSync(segmentOf(copy, 0), local)), [local, NOTHING, NOTHING])
   }))
 
-test('the segments receive the appends at once if the journal cannot be written', () =>
+test('the segments receive the appends at once if the journal cannot be opened', () =>
   withSite({}, async site => {
     mkdirSync(journalPath(site.directory))
     const batch = await site.append(0, 'a')
-    while (statSync(segmentOf(site.directory, 0)).size === 0) await pause(1)
     deepEqual(readFileSync(segmentOf(site.directory, 0)), batch)
     await rm(journalPath(site.directory), { recursive: true })
   }))
 
-test('a failed write-back is reported by the flush and the next write, and loses nothing', () =>
+test('a failed write-back is reported by the flush and the next write, and loses nothing', t =>
   withSite({ openFilesMax: 1 }, async site => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
     const first = await site.append(0, 'a')
     const segment = segmentOf(site.directory, 0)
     await site.append(1, 'takes the descriptor')

@@ -13,6 +13,9 @@ import { journalPath } from './journal-replay.ts'
 const JOURNAL_BYTES = 4 * 1024 * 1024
 /** A read searches the held range, and a write-back of it should fit the calling thread. */
 export const HELD_BYTES_MAX = 64 * 1024
+/** A generation ends after a period without appends, or after so many periods, so that the segments are soon whole. */
+const PERIOD_MS = 200
+const PERIODS_MAX = 20
 /** Live records wait for at most so many write-backs. */
 const FILES_PER_STEP = 32
 
@@ -47,6 +50,8 @@ export class AppendJournal {
   #descriptor: number | undefined
   /** The generation takes no more appends. The next one begins when all files have been written back. */
   #isClosed = false
+  #watch: NodeJS.Timeout | undefined
+  #hasCommitted = false
   #writingBack: Promise<void> | undefined
   #removing: Promise<void> | undefined
   /** After a power failure, the journal file may have any generation from this one on. */
@@ -62,13 +67,13 @@ export class AppendJournal {
     const frames = this.#frames
     if (file.heldBytes + bytes.length > HELD_BYTES_MAX || !this.#options.callingThread.allows(bytes.length))
       return false
-    if (this.#isClosed && !this.#reopen()) return false
+    if ((this.#isClosed && !this.#reopen()) || (!this.#watch && !this.#begin())) return false
     const name = file.generation === frames.generation ? undefined : this.#nameOf(file)
     if (!frames.hasRoom(bytes.length + (name?.length ?? 0))) {
       void this.#close()
       return false
     }
-    // This runs before the reads that the append wakes, so no client sees a record that a kill could remove.
+    // This runs before the reads that the append wakes.
     if (frames.isFrameEmpty) queueMicrotask(this.#commit)
     if (name) {
       file.nameAt = frames.addName(name)
@@ -125,21 +130,37 @@ export class AppendJournal {
   readonly #commit = (): void => {
     if (this.#frames.isFrameEmpty) return
     const { at, frame } = this.#frames.seal()
+    this.#hasCommitted = true
     if (!this.#tryWrite(frame, at)) void this.#close()
   }
 
   #tryWrite(frame: Buffer, at: number): boolean {
-    const { directory, callingThread } = this.#options
+    const descriptor = this.#descriptor as number
     try {
-      this.#descriptor ??= openSync(journalPath(directory), 'w', 0o644)
-      const descriptor = this.#descriptor
-      return callingThread.run(() => writeSync(descriptor, frame, 0, frame.length, at)) === frame.length
+      return this.#options.callingThread.run(() => writeSync(descriptor, frame, 0, frame.length, at)) === frame.length
     } catch {
       return false
     }
   }
 
+  /** Precedes the first append of a generation. False if the journal file cannot be opened. */
+  #begin(): boolean {
+    try {
+      this.#descriptor ??= openSync(journalPath(this.#options.directory), 'w', 0o644)
+    } catch {
+      return false
+    }
+    let periods = 0
+    this.#watch = setInterval(() => {
+      if (!this.#hasCommitted || ++periods >= PERIODS_MAX) void this.#close()
+      this.#hasCommitted = false
+    }, PERIOD_MS).unref()
+    return true
+  }
+
   #close(): Promise<void> {
+    clearInterval(this.#watch)
+    this.#watch = undefined
     this.#isClosed = true
     this.#writingBack ??= this.#writeAllBack().finally(() => {
       this.#writingBack = undefined

@@ -129,13 +129,13 @@ export class LogStore {
     await markTails(fs, options, meta)
     const shutdown = await loadCleanShutdown(fs, directory)
     const names = (await fs.list(directory)) ?? []
+    for (const name of names.filter(isDeletedDirectory)) await fs.removeDirectory(`${directory}/${name}`)
     if (names.includes(JOURNAL_FILE)) {
       // A clean stop leaves no journal, so Kafka or an earlier release has used the directory since it was written.
       if (!shutdown) await replayJournal(fs, directory, options.logger)
       await removeJournal(fs, directory)
     }
     fs.startJournal?.(directory)
-    for (const name of names.filter(isDeletedDirectory)) await fs.removeDirectory(`${directory}/${name}`)
     const store = new LogStore(options, fs, {
       meta,
       previousStop: { clean: shutdown !== undefined, brokerEpoch: shutdown?.brokerEpoch },
