@@ -137,6 +137,35 @@ test('only a Kafka broker that is the only follower gets the high watermark toge
   await bench.close()
 })
 
+test('a replica that is added does not lower the high watermark that the only follower has received', async () => {
+  const bench = new PartitionBench()
+  const partition = await bench.open({
+    assignment: { replicas: [1, 2], isr: [1, 2] },
+    settings: { minInsyncReplicas: 3 },
+  })
+  const highWatermarkAt = async (fetchOffset: number) =>
+    (await fetchFromLog(bench, query([target(partition, { fetchOffset })], { replicaId: 2 }), bench.clock))[0]
+      ?.highWatermark
+  await append(bench, partition)
+  deepStrictEqual(await highWatermarkAt(0), 1)
+  await partition.lead({ ...partition.assignment, replicas: [1, 2, 3] })
+  deepStrictEqual([await highWatermarkAt(1), partition.highWatermark], [1, 0])
+  await bench.close()
+})
+
+test('records that were read before a new leader epoch or a truncation are not committed on arrival', async () => {
+  const bench = new PartitionBench()
+  const partition = await bench.open({ assignment: { replicas: [1, 2], isr: [1, 2], leaderEpoch: 1 } })
+  await append(bench, partition)
+  const results = [
+    partition.commitOnArrival(2, 1, 0),
+    partition.commitOnArrival(2, 2, 1),
+    partition.commitOnArrival(2, 1, 1),
+  ]
+  deepStrictEqual(results, [false, false, true])
+  await bench.close()
+})
+
 test('leader epochs that do not match are refused', async () => {
   const bench = new PartitionBench()
   const partition = await bench.open({ assignment: { leaderEpoch: 5 } })

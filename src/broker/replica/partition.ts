@@ -246,9 +246,18 @@ export class Partition extends Replica {
     return this.#replicas.lacks(replicaId, offsets)
   }
 
-  /** If true, the response with these records may carry their end as the high watermark, which saves a round trip. */
-  commitOnArrival(replicaId: number, endOffset: number): boolean {
-    return this.#replicas.commitOnArrival(replicaId, endOffset)
+  /**
+   * If true, the response with these records may carry their end as the high watermark, which saves a round trip. The
+   * log may have been truncated since they were read in `leaderEpoch`.
+   */
+  commitOnArrival(replicaId: number, endOffset: number, leaderEpoch: number): boolean {
+    const isCurrent = !this.unavailable && leaderEpoch === this.leaderEpoch && endOffset <= this.visibleEnd
+    return isCurrent && this.#replicas.commitOnArrival(replicaId, endOffset)
+  }
+
+  /** A lower high watermark would hide records that the follower's consumers have read. */
+  committedOnArrival(replicaId: number): number {
+    return this.#replicas.committedOnArrival(replicaId)
   }
 
   sentToFollower(replicaId: number, offsets: SentOffsets): void {

@@ -167,12 +167,11 @@ function withRecords(
   // The log start may have moved since.
   if (found.kind === 'offset-out-of-range') throw outOfRange(snapshot.partition, snapshot.fetchOffset)
   response.records = ofFollower(limits.query) ? forFollower(found.records, snapshot, limits) : found.records
-  // A follower lowers the high watermark to its own log end.
-  if (
-    found.nextOffset > response.highWatermark &&
-    snapshot.led?.commitOnArrival(limits.query.replicaId, found.nextOffset)
-  )
-    response.highWatermark = found.nextOffset
+  const { led, leaderEpoch } = snapshot
+  const { nextOffset } = found
+  // A follower limits the high watermark to its own log end.
+  if (nextOffset > response.highWatermark && led?.commitOnArrival(limits.query.replicaId, nextOffset, leaderEpoch))
+    response.highWatermark = nextOffset
   response.abortedTransactions &&= found.aborted ?? []
   return response
 }
@@ -272,9 +271,10 @@ function snapshotOf(
 function responseOf(snapshot: ReadSnapshot, query: FetchQuery): FetchedPartition {
   if (snapshot.highWatermark < snapshot.logStartOffset)
     assert.fail('a log start above the high watermark fails followers')
+  const arrivedEnd = Math.min(snapshot.led?.committedOnArrival(query.replicaId) ?? 0, snapshot.fetchOffset)
   return {
     errorCode: ErrorCode.NONE,
-    highWatermark: snapshot.highWatermark,
+    highWatermark: Math.max(snapshot.highWatermark, arrivedEnd),
     lastStableOffset: snapshot.partition.lastStableOffset,
     logStartOffset: snapshot.logStartOffset,
     records: EMPTY,

@@ -179,3 +179,11 @@ test('a replica that is added must have what the only follower may have exposed 
   fetched(2, 120, 130)
   strictEqual(replicas.expandBy(2, { logEndOffset: 130, highWatermark: 100 }), true)
 })
+
+test('the only follower leaves the ISR if it restarts without records that it may have exposed', () => {
+  const { replicas, assignment } = bench()
+  replicas.follow({ ...assignment, replicas: [9, 1], isr: [9, 1] }, 120)
+  replicas.commitOnArrival(1, 120)
+  replicas.fetched({ replicaId: 1, brokerEpoch: -1, fetchOffset: 100 }, 120)
+  strictEqual(replicas.removeRestarted(1, 100), true)
+})

@@ -25,8 +25,9 @@ export class InSyncReplicas {
   #proposal: IsrProposal | undefined
   /** A follower must reach this offset to join the ISR, because the previous leader may have committed up to it. */
   #epochStart: number
-  /** The same for the highest offset that `commitOnArrival` has allowed. */
+  /** The same for the highest offset that `commitOnArrival` has allowed, and the follower that it was sent to. */
   #arrivalEnd = 0
+  #arrivalAt = -1
 
   constructor(options: {
     readonly brokerId: number
@@ -145,7 +146,13 @@ export class InSyncReplicas {
     const isLast = replicas.length === 2 && !this.#proposal && isr.includes(replicaId)
     if (!isLast || !this.#context.isKafkaBroker(replicaId)) return false
     this.#arrivalEnd = Math.max(this.#arrivalEnd, endOffset)
+    this.#arrivalAt = replicaId
     return true
+  }
+
+  /** How far `commitOnArrival` may have raised this follower's own high watermark. */
+  committedOnArrival(replicaId: number): number {
+    return replicaId === this.#arrivalAt ? this.#arrivalEnd : 0
   }
 
   /** Proposes adding the follower if it is in sync. Returns false if there is nothing to propose. */
@@ -179,7 +186,8 @@ export class InSyncReplicas {
    * fetches before it registers, and the controller removes its previous process only when that one's session ends.
    */
   removeRestarted(replicaId: number, highWatermark: number): boolean {
-    if (this.#proposal || this.followerEnd(replicaId) >= highWatermark || !this.#hasRestarted(replicaId)) return false
+    const committedEnd = Math.max(highWatermark, this.committedOnArrival(replicaId))
+    if (this.#proposal || this.followerEnd(replicaId) >= committedEnd || !this.#hasRestarted(replicaId)) return false
     return this.#propose(this.#assignment.isr.filter(id => id !== replicaId))
   }
 
