@@ -37,6 +37,7 @@ import { endsOf } from '../../support/scenarios/joined-copies.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
 import { writeSecretKey } from '../../support/security/secret-key-file.ts'
+import { settleJournal } from '../../support/settle-journal.ts'
 
 const skip = skipWithout('java')
 const opened = new Opened()
@@ -107,6 +108,7 @@ const logStartOf = async (side: TopicSide, topic: string): Promise<number | unde
   (await side.describe(topic)).partitions[0]?.logStart
 
 async function loseRecords(side: TopicSide, topic: string): Promise<void> {
+  await settleJournal(side.dataDirectory)
   for (const file of await side.files(topic, 0, ['.log'])) await truncate(file, 0)
 }
 

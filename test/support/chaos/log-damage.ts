@@ -1,6 +1,7 @@
 // Kinds of damage to one partition directory of a stopped node.
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
+import { settleJournal } from '../settle-journal.ts'
 
 /** Paths of the segments that hold data, in offset order. */
 export async function segmentsIn(directory: string): Promise<string[]> {
@@ -16,6 +17,7 @@ type Damage = (directory: string) => Promise<void>
 const ofSegment =
   (share: number, damage: (path: string, directory: string) => Promise<void>): Damage =>
   async directory => {
+    await settleJournal(dirname(directory))
     const segments = await segmentsIn(directory)
     const path = segments[Math.floor(share * (segments.length - 1))]
     if (path !== undefined) await damage(path, directory)

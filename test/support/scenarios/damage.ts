@@ -4,6 +4,7 @@ import { open, readFile, truncate } from 'node:fs/promises'
 import { readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { crc32c } from '../../../src/kafka/protocol/batches/crc32c.ts'
+import { settleJournal } from '../settle-journal.ts'
 import type { TopicSide } from './topic-side.ts'
 
 /** Flips a bit of the last byte of a partition's first batch on the disk of the source; doing it again repairs it. */
@@ -28,6 +29,7 @@ export async function flipBit(source: TopicSide, topic: string): Promise<void> {
  * flushed.
  */
 export async function loseLastBatch(source: TopicSide, topic: string, partition: number): Promise<void> {
+  await settleJournal(source.dataDirectory)
   const file = (await source.files(topic, partition, ['.log'])).at(-1) ?? ''
   const last = [...batchesIn(await readFile(file))].at(-1)
   if (last === undefined) throw new Error(`${file} holds no batch`)

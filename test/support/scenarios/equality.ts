@@ -37,13 +37,17 @@ export async function assertEqualTopics(sides: Sides, topic: string): Promise<vo
   for (const { partition, logStart, highWatermark } of partitions) {
     const isTail = (await tailStartOf(sides.mirror, `${topic}-${partition}`)) > 0
     const where = { partition, fromOffset: logStart }
-    const [there, here] = await Promise.all([
-      dumpLog(sides.source, topic, where),
-      isTail ? undefined : dumpLog(sides.mirror, topic, where),
-      isTail ? undefined : checkIndexes(sides.mirror, topic, partition),
-    ])
+    const there = await dumpLog(sides.source, topic, where)
+    const compareFiles = async (): Promise<void> => {
+      const [here] = await Promise.all([
+        dumpLog(sides.mirror, topic, where),
+        checkIndexes(sides.mirror, topic, partition),
+      ])
+      assertEqualBatches(here, there, `${topic}-${partition}`)
+    }
     strictEqual(there.length > 0, highWatermark > logStart, `${topic}-${partition} has batches to compare`)
-    if (here) assertEqualBatches(here, there, `${topic}-${partition}`)
+    // The last batches can be in a node's journal for a few seconds.
+    if (!isTail) await eventually(compareFiles, { intervalMs: 500 })
     const replicas = [...(isTail ? [sides.mirror] : []), ...(sides.replicas ?? [])]
     await assertEqualReplicas({ ...sides, replicas }, { topic, partition, logStart, there })
   }
