@@ -1,6 +1,6 @@
 /** Journaled appends on a real disk. A copy of the data directory stands for what a killed process leaves. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
-import {
+import fs, {
   cpSync,
   existsSync,
   mkdirSync,
@@ -12,9 +12,10 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { basename } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
@@ -39,10 +40,12 @@ interface Options {
 class Site {
   readonly directory: string
   readonly store: LogStore
+  readonly clock: ManualClock
   readonly logs: PartitionLog[] = []
   readonly #options: Options
 
-  private constructor(store: LogStore, options: Options) {
+  private constructor(store: LogStore, clock: ManualClock, options: Options) {
+    this.clock = clock
     this.directory = store.directory
     this.store = store
     this.#options = options
@@ -52,7 +55,7 @@ class Site {
     const clock = new ManualClock()
     const identity = { clusterId: 'MkU3OEVBNTcwNTJENDM2Qk', nodeId: 1 }
     const fs = nodeFileSystem({ ...options, clock })
-    const site = new Site(await LogStore.open({ directory, identity, fs, clock, logger: silentLogger }), options)
+    const site = new Site(await LogStore.open({ directory, identity, fs, clock, logger: silentLogger }), clock, options)
     for (const partition of [0, 1, 2]) await site.openLog(partition)
     return site
   }
@@ -122,9 +125,8 @@ const segmentOf = (directory: string, partition: number) =>
   `${directory}/orders-${partition}/${segmentFileName(0, 'log')}`
 const NOTHING = Buffer.alloc(0)
 
-test('small appends reach their segments with a flush or after a pause, and survive a kill before that', t =>
+test('small appends reach their segments with a flush or after a pause, and survive a kill before that', () =>
   withSite({}, async site => {
-    t.mock.timers.enable({ apis: ['setInterval'] })
     const batches = await Promise.all([0, 1, 2].map(partition => site.append(partition, `of ${partition}`)))
     const sizes = () => batches.map((_, partition) => statSync(segmentOf(site.directory, partition)).size)
     deepEqual(sizes(), [0, 0, 0])
@@ -132,7 +134,7 @@ test('small appends reach their segments with a flush or after a pause, and surv
     deepEqual(await site.afterKill(), batches)
     await site.log(1).flush()
     deepEqual(sizes(), [0, batches[1]?.length, 0])
-    t.mock.timers.tick(400)
+    await site.clock.advance(400)
     while (sizes().includes(0)) await pause(1)
     deepEqual(readFileSync(segmentOf(site.directory, 2)), batches[2])
   }))
@@ -158,9 +160,8 @@ test('a replay brings back neither truncated records nor those of a deleted log'
     deepEqual(await site.afterKill(), [first, NOTHING, other])
   }))
 
-test('a replay completes a write-back that the kill has interrupted', t =>
+test('a replay completes a write-back that the kill has interrupted', () =>
   withSite({}, async site => {
-    t.mock.timers.enable({ apis: ['setInterval'] })
     const whole = Buffer.concat([await site.append(0, 'a'), await site.append(0, 'b')])
     for (const bytes of [1, whole.length / 2, whole.length - 1]) {
       const [restored] = await site.afterKill(copy => writeFileSync(segmentOf(copy, 0), whole.subarray(0, bytes)))
@@ -168,24 +169,23 @@ test('a replay completes a write-back that the kill has interrupted', t =>
     }
   }))
 
-test('a replay ends before a frame that is incomplete or damaged', t =>
+test('a replay ends before a frame that is incomplete or damaged', () =>
   withSite({}, async site => {
-    t.mock.timers.enable({ apis: ['setInterval'] })
     const first = await site.append(0, 'a')
-    const firstFrameBytes = statSync(journalPath(site.directory)).size
     await site.append(1, 'b')
     const journal = readFileSync(journalPath(site.directory))
     const expected = [first, NOTHING, NOTHING]
-    for (const bytes of [firstFrameBytes + 5, journal.length - 1])
+    const firstEnd = journal.readUInt32LE(4)
+    const secondEnd = firstEnd + journal.readUInt32LE(firstEnd + 4)
+    for (const bytes of [firstEnd + 5, secondEnd - 1])
       deepEqual(await site.afterKill(copy => truncateSync(journalPath(copy), bytes)), expected)
     // The CRC of a batch does not cover its base offset.
-    const baseOffsetAt = journal.length - first.length + 7
+    const baseOffsetAt = secondEnd - first.length + 7
     deepEqual(await site.afterKill(copy => writeFileSync(journalPath(copy), journal.with(baseOffsetAt, 9))), expected)
   }))
 
-test('a journal does not change a directory that another program has used since', t =>
+test('a journal does not change a directory that another program has used since', () =>
   withSite({}, async site => {
-    t.mock.timers.enable({ apis: ['setInterval'] })
     await site.append(0, 'a mirrored record')
     const stopped = await site.afterKill(copy => saveCleanShutdown(nodeFileSystem(), copy, -1))
     deepEqual(stopped, [NOTHING, NOTHING, NOTHING])
@@ -201,9 +201,8 @@ test('the segments receive the appends at once if the journal cannot be opened',
     await rm(journalPath(site.directory), { recursive: true })
   }))
 
-test('a failed write-back is reported by the flush and the next write, and loses nothing', t =>
+test('a failed write-back is reported by the flush and the next write, and loses nothing', () =>
   withSite({ openFilesMax: 1 }, async site => {
-    t.mock.timers.enable({ apis: ['setInterval'] })
     const first = await site.append(0, 'a')
     const segment = segmentOf(site.directory, 0)
     await site.append(1, 'takes the descriptor')
@@ -216,6 +215,103 @@ test('a failed write-back is reported by the flush and the next write, and loses
     const second = await site.append(0, 'b')
     await site.log(0).flush()
     deepEqual(readFileSync(segment), Buffer.concat([first, second]))
+  }))
+
+/** While the disk is full, a write fails if it would extend its file. */
+function fillableDisk(t: TestContext): { isFull: boolean } {
+  const disk = { isFull: false }
+  const full = () => Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' })
+  const { writeSync } = fs
+  t.mock.method(fs, 'writeSync', (descriptor: number, bytes: Buffer, offset: number, length: number, at: number) => {
+    if (disk.isFull && at + length > fs.fstatSync(descriptor).size) throw full()
+    return writeSync(descriptor, bytes, offset, length, at)
+  })
+  syncBuiltinESMExports()
+  t.after(() => {
+    t.mock.restoreAll()
+    syncBuiltinESMExports()
+  })
+  return disk
+}
+
+/** Restarts from a copy, on a disk that has room. */
+async function afterKillWithRoom(site: Site, disk: { isFull: boolean }): Promise<Buffer[]> {
+  disk.isFull = false
+  const contents = await site.afterKill()
+  disk.isFull = true
+  return contents
+}
+
+test('a full disk refuses an append for which the journal has no space, and keeps those that it has taken', t =>
+  withSite({}, async site => {
+    const disk = fillableDisk(t)
+    disk.isFull = true
+    await rejects(site.append(0, 'before the journal exists'), { kind: 'storage' })
+    disk.isFull = false
+    await pause(5)
+    const taken = [await site.append(0, 'a')]
+    disk.isFull = true
+    await rejects(
+      async () => {
+        for (;;) taken.push(await site.append(0, Buffer.alloc(3000)))
+      },
+      { kind: 'storage' },
+    )
+    ok(taken.length > 2)
+    deepEqual(await site.read(0), Buffer.concat(taken))
+    deepEqual(await afterKillWithRoom(site, disk), [Buffer.concat(taken), NOTHING, NOTHING])
+    disk.isFull = false
+  }))
+
+test('on a full disk, a log is deleted without the loss of what another has in the journal', t =>
+  withSite({}, async site => {
+    const disk = fillableDisk(t)
+    const kept = await site.append(0, 'kept')
+    await site.append(1, 'of the old topic')
+    disk.isFull = true
+    await site.log(1).delete()
+    const createEmpty = (copy: string) => {
+      mkdirSync(`${copy}/orders-1`)
+      writeFileSync(segmentOf(copy, 1), NOTHING)
+    }
+    disk.isFull = false
+    deepEqual(await site.afterKill(createEmpty), [kept, NOTHING, NOTHING])
+  }))
+
+test('on a full disk, a failed truncation, a reopening, a stop and a start lose nothing', t =>
+  withSite({}, async site => {
+    const disk = fillableDisk(t)
+    const [first, other] = [await site.append(0, 'a'), await site.append(1, 'of another log')]
+    const second = await site.append(0, 'b')
+    disk.isFull = true
+    await rejects(site.log(0).truncateTo(1), { kind: 'storage' })
+    await rejects(site.store.reopenLog({ topic: 'orders', partition: 0, config: defaultLogConfig }), /ENOSPC/)
+    await rejects(site.store.close(), /ENOSPC/)
+    await rejects(Site.open(site.directory), /orders-0.*append-journal: ENOSPC.*Free some disk space/)
+    deepEqual(await afterKillWithRoom(site, disk), [Buffer.concat([first, second]), other, NOTHING])
+  }))
+
+test('a log that has failed on a full disk is reopened with its journaled appends once there is room', t =>
+  withSite({}, async site => {
+    const disk = fillableDisk(t)
+    const batch = await site.append(0, 'a')
+    const reopen = () => site.store.reopenLog({ topic: 'orders', partition: 0, config: defaultLogConfig })
+    disk.isFull = true
+    await rejects(reopen(), /ENOSPC/)
+    disk.isFull = false
+    site.logs[0] = await reopen()
+    deepEqual(await site.read(0), batch)
+  }))
+
+test('the segments receive the appends at once after a frame could not be written', t =>
+  withSite({}, async site => {
+    const first = await site.append(0, 'a')
+    fillableDisk(t)
+    t.mock.method(fs, 'writeSync').mock.mockImplementationOnce(() => 0)
+    syncBuiltinESMExports()
+    const whole = Buffer.concat([first, await site.append(0, 'b')])
+    while (statSync(segmentOf(site.directory, 0)).size === 0) await pause(1)
+    deepEqual(readFileSync(segmentOf(site.directory, 0)), whole)
   }))
 
 for (const seed of chosenSeeds(4))
@@ -233,7 +329,7 @@ for (const seed of chosenSeeds(4))
         const value = Buffer.alloc(action < 4 ? 5000 : below(300), step)
         if (action < 70) batches.push(await site.append(partition, value))
         else if (action < 84) deepEqual(await site.read(partition, offset), Buffer.concat(batches.slice(offset)))
-        else if (action < 93) await pause(2)
+        else if (action < 93) await site.clock.advance(100).then(() => pause(2))
         else if (action < 95) await site.log(partition).flush()
         else if (action < 97) {
           await site.log(partition).truncateTo(offset)

@@ -1,16 +1,21 @@
 /**
  * Writes the small appends of one turn of the event loop with one system call, whatever files they belong to. Each file
- * receives its appends later, many at once, and reads them from the journal's memory until then. The journal is never
- * flushed. Like the page cache, it only makes an append survive the death of the process.
+ * receives its appends later, many at once, and reads them from the journal's memory until then. Like the page cache,
+ * the journal only makes an append survive the death of the process, and not a power failure.
  */
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { closeSync, fdatasync, openSync, writeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { Batcher } from '../../core/async/batcher.ts'
+import { type Clock, repeat, type Timer } from '../../core/async/clock.ts'
 import type { Pending } from '../../core/async/maybe-promise.ts'
 import type { CallingThread } from './calling-thread.ts'
 import { JournalFrames, NO_ENTRY } from './journal-frames.ts'
 import { journalPath } from './journal-replay.ts'
 
 const JOURNAL_BYTES = 4 * 1024 * 1024
+/** The journal file grows in steps of this size. */
+const RESERVE_BYTES = 256 * 1024
 /** A read searches the held range, and a write-back of it should fit the calling thread. */
 export const HELD_BYTES_MAX = 64 * 1024
 /** A generation ends after a period without appends, or after so many periods, so that the segments are soon whole. */
@@ -37,6 +42,7 @@ export interface AppendJournalOptions {
   /** It must have no journal file. */
   readonly directory: string
   readonly callingThread: CallingThread
+  readonly clock: Clock
   /** Removes the journal file durably. */
   readonly remove: () => Promise<void>
   readonly capacityBytes?: number | undefined
@@ -47,13 +53,15 @@ export class AppendJournal {
   readonly #frames: JournalFrames
   /** The files that have a held range. */
   readonly #holders = new Set<JournaledFile>()
+  readonly #forgetting = new Batcher<JournaledFile, JournaledFile>(files => this.#forget(files), { serial: true })
   #descriptor: number | undefined
-  /** The generation takes no more appends. The next one begins when all files have been written back. */
-  #isClosed = false
-  #watch: NodeJS.Timeout | undefined
+  /** The size of the journal file. */
+  #reservedBytes = 0
+  /** Set while a generation takes appends. The next one begins when all files have been written back. */
+  #aging: Timer | undefined
   #hasCommitted = false
   #writingBack: Promise<void> | undefined
-  #removing: Promise<void> | undefined
+  #isForgetting = false
   /** After a power failure, the journal file may have any generation from this one on. */
   #oldestGeneration = 1
 
@@ -67,10 +75,11 @@ export class AppendJournal {
     const frames = this.#frames
     if (file.heldBytes + bytes.length > HELD_BYTES_MAX || !this.#options.callingThread.allows(bytes.length))
       return false
-    if ((this.#isClosed && !this.#reopen()) || (!this.#watch && !this.#begin())) return false
+    if (!this.#aging && !this.#beginGeneration()) return false
     const name = file.generation === frames.generation ? undefined : this.#nameOf(file)
-    if (!frames.hasRoom(bytes.length + (name?.length ?? 0))) {
-      void this.#close()
+    const end = frames.endAfter(bytes.length + (name?.length ?? 0))
+    if (end > this.#reservedBytes && !this.#reserve(end)) {
+      void this.#endGeneration()
       return false
     }
     // This runs before the reads that the append wakes.
@@ -102,66 +111,101 @@ export class AppendJournal {
     if (file.heldBytes === 0) this.#holders.delete(file)
   }
 
+  /** True if a replay could find appends of the file. */
+  mayHave(file: JournaledFile): boolean {
+    return file.generation >= this.#oldestGeneration
+  }
+
   /**
    * Must precede a truncation of the file, and any reuse of its path. A replay would otherwise bring removed records
-   * back. A held range that cannot be written back is lost.
+   * back. It discards the file's held range.
    */
-  forget(file: JournaledFile): Pending {
-    if (file.generation < this.#oldestGeneration && file.heldBytes === 0) return undefined
-    this.#removing ??= this.#remove().finally(() => {
-      this.#removing = undefined
-    })
-    return this.#removing.then(() => this.writtenBack(file, file.heldFrom + file.heldBytes))
+  async forget(file: JournaledFile): Promise<void> {
+    this.writtenBack(file, file.heldFrom + file.heldBytes)
+    if (this.mayHave(file)) await this.#forgetting.call(file)
+  }
+
+  async #forget(files: readonly JournaledFile[]): Promise<readonly JournaledFile[]> {
+    if (!files.some(file => this.mayHave(file))) return files
+    this.#isForgetting = true
+    try {
+      await this.#endGeneration()
+      // The journal is the only copy of what could not be written back.
+      await (this.#holders.size === 0 ? this.#remove() : this.#erase(files))
+    } finally {
+      this.#isForgetting = false
+    }
+    return files
   }
 
   async #remove(): Promise<void> {
-    await this.#close()
     const descriptor = this.#descriptor
     this.#descriptor = undefined
+    this.#reservedBytes = 0
     if (descriptor !== undefined) closeSync(descriptor)
     await this.#options.remove()
     this.#oldestGeneration = this.#frames.generation + 1
+  }
+
+  /** Needs no disk space. The flush also replaces the earlier generations on the disk. */
+  async #erase(files: readonly JournaledFile[]): Promise<void> {
+    const frames = this.#frames
+    for (const file of files) if (file.generation === frames.generation) frames.erase(file.nameAt)
+    this.#write(frames.sealed, 0)
+    await promisify(fdatasync)(this.#descriptor as number)
+    for (const file of files) file.generation = 0
   }
 
   #nameOf({ path }: JournaledFile): Buffer {
     return Buffer.from(path.slice(this.#options.directory.length + 1))
   }
 
+  /** An append has succeeded when its frame is written, so the disk must have had room for that before. */
+  #reserve(end: number): boolean {
+    const { capacityBytes } = this.#frames
+    if (end > capacityBytes) return false
+    const size = Math.min(capacityBytes, end + RESERVE_BYTES)
+    try {
+      this.#descriptor ??= openSync(journalPath(this.#options.directory), 'w', 0o644)
+      this.#write(Buffer.alloc(size - this.#reservedBytes), this.#reservedBytes)
+    } catch {
+      return false
+    }
+    this.#reservedBytes = size
+    return true
+  }
+
   readonly #commit = (): void => {
     if (this.#frames.isFrameEmpty) return
     const { at, frame } = this.#frames.seal()
     this.#hasCommitted = true
-    if (!this.#tryWrite(frame, at)) void this.#close()
+    try {
+      this.#write(frame, at)
+    } catch {
+      void this.#endGeneration()
+    }
   }
 
-  #tryWrite(frame: Buffer, at: number): boolean {
+  #write(bytes: Buffer, at: number): void {
     const descriptor = this.#descriptor as number
-    try {
-      return this.#options.callingThread.run(() => writeSync(descriptor, frame, 0, frame.length, at)) === frame.length
-    } catch {
-      return false
-    }
+    const written = this.#options.callingThread.run(() => writeSync(descriptor, bytes, 0, bytes.length, at))
+    if (written < bytes.length) throw new Error(`the disk took only ${written} of ${bytes.length} bytes of the journal`)
   }
 
-  /** Precedes the first append of a generation. False if the journal file cannot be opened. */
-  #begin(): boolean {
-    try {
-      this.#descriptor ??= openSync(journalPath(this.#options.directory), 'w', 0o644)
-    } catch {
-      return false
-    }
+  #beginGeneration(): boolean {
+    if (this.#holders.size > 0 || this.#writingBack || this.#isForgetting) return false
+    this.#frames.beginGeneration()
     let periods = 0
-    this.#watch = setInterval(() => {
-      if (!this.#hasCommitted || ++periods >= PERIODS_MAX) void this.#close()
+    this.#aging = repeat(this.#options.clock, PERIOD_MS, () => {
+      if (!this.#hasCommitted || ++periods >= PERIODS_MAX) void this.#endGeneration()
       this.#hasCommitted = false
-    }, PERIOD_MS).unref()
+    })
     return true
   }
 
-  #close(): Promise<void> {
-    clearInterval(this.#watch)
-    this.#watch = undefined
-    this.#isClosed = true
+  #endGeneration(): Promise<void> {
+    this.#aging?.cancel()
+    this.#aging = undefined
     this.#writingBack ??= this.#writeAllBack().finally(() => {
       this.#writingBack = undefined
     })
@@ -172,15 +216,9 @@ export class AppendJournal {
   async #writeAllBack(): Promise<void> {
     const files = [...this.#holders]
     do {
+      // A timer of the clock would let the process exit while its stop waits here.
       await pause(1)
       await Promise.allSettled(files.splice(0, FILES_PER_STEP).map(async file => await file.writeBack()))
     } while (files.length > 0)
-  }
-
-  #reopen(): boolean {
-    if (this.#holders.size > 0 || this.#writingBack || this.#removing) return false
-    this.#frames.beginGeneration()
-    this.#isClosed = false
-    return true
   }
 }

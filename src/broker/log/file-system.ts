@@ -44,8 +44,11 @@ export interface LogFile {
    * overlap: each of them learns of bytes that the system could not write, unless one that began earlier does.
    */
   sync(): Promise<void>
-  /** Waits for running operations. Later ones are refused. */
-  close(): Promise<void>
+  /**
+   * Waits for running operations. Later ones are refused. If `writeBack` fails, it rejects and the file stays open, unless
+   * the caller is about to remove the file.
+   */
+  close(purpose?: 'remove'): Promise<void>
 }
 
 export interface FileSystem {

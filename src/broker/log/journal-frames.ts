@@ -5,7 +5,7 @@
  *     entry  place of its file's name entry (4), place of the file's previous entry (4), length (4), position (8), bytes
  *
  * A place is a byte offset in the journal. A name entry refers to itself, and its bytes are the file's relative path.
- * Each generation overwrites the previous one from the start.
+ * Its position is -1 if the file's entries are erased. Each generation overwrites the previous one from the start.
  */
 import { crc32c } from '../../kafka/protocol/batches/crc32c.ts'
 
@@ -13,6 +13,7 @@ const FRAME = { crc: 0, size: 4, generation: 8, entries: 12 }
 const ENTRY = { name: 0, previous: 4, length: 8, position: 12, bytes: 20 }
 
 export const NO_ENTRY = -1
+const ERASED = -1
 
 export interface JournaledAppend {
   readonly name: string
@@ -23,7 +24,7 @@ export interface JournaledAppend {
 export class JournalFrames {
   readonly #bytes: Buffer
   readonly #view: DataView
-  #generation = 1
+  #generation = 0
   /** The start of the frame that is being filled. */
   #frameAt = 0
   #end = FRAME.entries
@@ -41,9 +42,18 @@ export class JournalFrames {
     return this.#end === this.#frameAt + FRAME.entries
   }
 
-  /** True if an append of this size fits together with a name entry. */
-  hasRoom(bytes: number): boolean {
-    return this.#end + 2 * ENTRY.bytes + bytes <= this.#bytes.length
+  get capacityBytes(): number {
+    return this.#bytes.length
+  }
+
+  /** The complete frames of this generation. */
+  get sealed(): Buffer {
+    return this.#bytes.subarray(0, this.#frameAt)
+  }
+
+  /** Where the journal would end after a name entry and an append, which together have so many bytes. */
+  endAfter(bytes: number): number {
+    return this.#end + 2 * ENTRY.bytes + bytes
   }
 
   /** Returns the place of the entry. */
@@ -84,10 +94,18 @@ export class JournalFrames {
     const frame = this.#bytes.subarray(at, this.#end)
     this.#view.setUint32(at + FRAME.size, frame.length, true)
     this.#view.setUint32(at + FRAME.generation, this.#generation, true)
-    this.#view.setUint32(at + FRAME.crc, crc32c(frame.subarray(FRAME.size)), true)
+    this.#view.setUint32(at + FRAME.crc, crcOf(this.#bytes, at), true)
     this.#frameAt = this.#end
     this.#end += FRAME.entries
     return { at, frame }
+  }
+
+  /** A replay skips the appends of the file with this name entry, which must be sealed. */
+  erase(nameAt: number): void {
+    let frameAt = 0
+    while (endOf(this.#bytes, frameAt) <= nameAt) frameAt = endOf(this.#bytes, frameAt)
+    this.#view.setFloat64(nameAt + ENTRY.position, ERASED, true)
+    this.#view.setUint32(frameAt + FRAME.crc, crcOf(this.#bytes, frameAt), true)
   }
 
   beginGeneration(): void {
@@ -102,11 +120,11 @@ export function* appendsIn(journal: Buffer): Generator<JournaledAppend> {
   const view = viewOf(journal)
   const bytesAt = (at: number): Buffer =>
     journal.subarray(at + ENTRY.bytes, at + ENTRY.bytes + view.getInt32(at + ENTRY.length, true))
-  for (let frameAt = 0; isIntact(journal, frameAt); frameAt += view.getUint32(frameAt + FRAME.size, true)) {
-    const end = frameAt + view.getUint32(frameAt + FRAME.size, true)
+  for (let frameAt = 0; isIntact(journal, frameAt); frameAt = endOf(journal, frameAt)) {
+    const end = endOf(journal, frameAt)
     for (let at = frameAt + FRAME.entries; at < end; at += ENTRY.bytes + bytesAt(at).length) {
       const nameAt = view.getInt32(at + ENTRY.name, true)
-      if (nameAt === at) continue
+      if (nameAt === at || view.getFloat64(nameAt + ENTRY.position, true) === ERASED) continue
       const position = view.getFloat64(at + ENTRY.position, true)
       yield { name: bytesAt(nameAt).toString(), position, bytes: bytesAt(at) }
     }
@@ -115,13 +133,18 @@ export function* appendsIn(journal: Buffer): Generator<JournaledAppend> {
 
 function isIntact(journal: Buffer, at: number): boolean {
   if (at + FRAME.entries > journal.length) return false
-  const size = journal.readUInt32LE(at + FRAME.size)
+  const end = endOf(journal, at)
   return (
-    size > FRAME.entries &&
-    at + size <= journal.length &&
+    end > at + FRAME.entries &&
+    end <= journal.length &&
     journal.readUInt32LE(at + FRAME.generation) === journal.readUInt32LE(FRAME.generation) &&
-    journal.readUInt32LE(at + FRAME.crc) === crc32c(journal.subarray(at + FRAME.size, at + size))
+    journal.readUInt32LE(at + FRAME.crc) === crcOf(journal, at)
   )
 }
+
+const endOf = (journal: Buffer, frameAt: number): number => frameAt + journal.readUInt32LE(frameAt + FRAME.size)
+
+const crcOf = (journal: Buffer, frameAt: number): number =>
+  crc32c(journal.subarray(frameAt + FRAME.size, endOf(journal, frameAt)))
 
 const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView => new DataView(buffer, byteOffset, length)

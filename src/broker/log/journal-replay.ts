@@ -1,25 +1,29 @@
 /** Gives the segments the appends that were only in the journal when the process died. It precedes log recovery. */
 import { messageOf } from '../../core/errors.ts'
-import type { Logger } from '../../core/logger.ts'
+import { loadCleanShutdown } from './clean-shutdown.ts'
 import type { FileSystem } from './file-system.ts'
 import { appendsIn, type JournaledAppend } from './journal-frames.ts'
+import { LogError } from './log-error.ts'
 
-export const JOURNAL_FILE = 'append-journal'
-export const journalPath = (directory: string): string => `${directory}/${JOURNAL_FILE}`
+export const journalPath = (directory: string): string => `${directory}/append-journal`
 
 /**
- * A replay that is interrupted can be repeated. A full disk must not prevent the start, so a segment that cannot be
- * written lacks its unflushed records, as after a power failure.
+ * Replays the journal, if there is one, and removes it. After a failure or an interruption, the journal is still there,
+ * and the replay can be repeated.
  */
-export async function replayJournal(fs: FileSystem, directory: string, logger: Logger): Promise<void> {
-  const journal = await fs.readFile(journalPath(directory))
-  for (const [name, appends] of Map.groupBy(appendsIn(journal), append => append.name))
-    await complete(fs, `${directory}/${name}`, appends).catch(error =>
-      logger.warn('the last mirrored records of a segment could not be restored, and will be fetched again', {
-        segment: name,
-        error: messageOf(error),
-      }),
-    )
+export async function replayJournal(fs: FileSystem, directory: string): Promise<void> {
+  const path = journalPath(directory)
+  if ((await fs.sizeOf(path)) === undefined) return
+  // A clean stop leaves no journal, so Kafka or an earlier release has used the directory since it was written.
+  const appends = (await loadCleanShutdown(fs, directory)) ? [] : appendsIn(await fs.readFile(path))
+  for (const [name, ofSegment] of Map.groupBy(appends, append => append.name))
+    await complete(fs, `${directory}/${name}`, ofSegment).catch(cause => {
+      const message =
+        `the last mirrored records of ${name} cannot be copied from ${path}: ${messageOf(cause)}. ` +
+        'Free some disk space or repair the disk, and start the node again'
+      throw new LogError('storage', message, { cause })
+    })
+  await removeJournal(fs, directory)
 }
 
 export async function removeJournal(fs: FileSystem, directory: string): Promise<void> {

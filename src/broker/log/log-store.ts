@@ -21,7 +21,7 @@ import {
 } from './file-names.ts'
 import type { FileSystem } from './file-system.ts'
 import { IndexCache } from './index-cache.ts'
-import { JOURNAL_FILE, removeJournal, replayJournal } from './journal-replay.ts'
+import { replayJournal } from './journal-replay.ts'
 import type { LogCheckpoint } from './log-checkpoint.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogError } from './log-error.ts'
@@ -130,11 +130,7 @@ export class LogStore {
     const shutdown = await loadCleanShutdown(fs, directory)
     const names = (await fs.list(directory)) ?? []
     for (const name of names.filter(isDeletedDirectory)) await fs.removeDirectory(`${directory}/${name}`)
-    if (names.includes(JOURNAL_FILE)) {
-      // A clean stop leaves no journal, so Kafka or an earlier release has used the directory since it was written.
-      if (!shutdown) await replayJournal(fs, directory, options.logger)
-      await removeJournal(fs, directory)
-    }
+    await replayJournal(fs, directory)
     fs.startJournal?.(directory)
     const store = new LogStore(options, fs, {
       meta,
@@ -223,7 +219,7 @@ export class LogStore {
     })
   }
 
-  /** Closes a log that has failed and opens it again with recovery. */
+  /** Closes a log that has failed and opens it again with recovery. It can be repeated if it rejects. */
   async reopenLog(options: OpenLogOptions): Promise<PartitionLog> {
     const name = partitionDirectoryName(options.topic, options.partition)
     await this.#alone(name, async () => {
@@ -287,7 +283,10 @@ export class LogStore {
     await this.#removals.idle()
     let clean = this.#unverified.size === 0
     await forEachBounded(this.#logs.values(), PARALLEL_CLOSES, async log => {
-      if (!(await log.close()).clean) clean = false
+      const closed = await log.close().catch(error => {
+        this.#options.logger.warn('could not close a log', { directory: log.directory, error: String(error) })
+      })
+      if (!closed?.clean) clean = false
     })
     await this.saveCheckpoints()
     if (clean) await saveCleanShutdown(this.#fs, this.directory, options.brokerEpoch ?? -1)

@@ -196,7 +196,7 @@ export class LogWriter {
       const parent = directory.slice(0, directory.lastIndexOf('/'))
       const condemned = `${parent}/${deletedDirectoryName(of.topic, of.partition)}`
       await this.#flusher.exclusive(async () => {
-        for (const segment of segments.all) await segment.close()
+        for (const segment of segments.all) await segment.close('remove')
         await environment.fs.rename(directory, condemned)
         await environment.fs.syncDirectory(parent)
       })

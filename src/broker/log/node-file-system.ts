@@ -44,9 +44,10 @@ export interface NodeFileSystem extends FileSystem {
 export function nodeFileSystem(
   options: { openFilesMax?: number; clock?: Clock; directCalls?: DirectCalls | undefined; journalBytes?: number } = {},
 ): NodeFileSystem {
+  const { clock = systemClock, journalBytes: capacityBytes } = options
   const shared: Shared = {
     open: new OpenFiles(options.openFilesMax ?? OPEN_FILES_MAX),
-    callingThread: new CallingThread(options.clock ?? systemClock),
+    callingThread: new CallingThread(clock),
     direct: options.directCalls && new DirectWriter(options.directCalls),
     journal: undefined,
     blocking: false,
@@ -65,7 +66,7 @@ export function nodeFileSystem(
     startJournal(directory) {
       const remove = (): Promise<void> => removeJournal(disk, directory)
       const { callingThread } = shared
-      shared.journal = new AppendJournal({ directory, callingThread, remove, capacityBytes: options.journalBytes })
+      shared.journal = new AppendJournal({ directory, callingThread, clock, remove, capacityBytes })
     },
     file: path => new NodeFile(path, shared),
     async create(path) {
@@ -207,7 +208,7 @@ class NodeFile implements LogFile, Reopenable, JournaledFile {
     const end = position + buffer.length
     if (this.heldBytes === 0 || end <= this.heldFrom) return this.#tryNow(fs.readSync, buffer, position)
     if (position < this.heldFrom || end > this.heldFrom + this.heldBytes) return false
-    this.#shared.journal?.copy(this, buffer, position)
+    this.#held(position, buffer)
     return true
   }
 
@@ -317,10 +318,15 @@ class NodeFile implements LogFile, Reopenable, JournaledFile {
     }
   }
 
-  async close(): Promise<void> {
+  async close(purpose?: 'remove'): Promise<void> {
+    const { journal } = this.#shared
+    if (journal?.mayHave(this)) {
+      await this.writeBack()?.catch(error => {
+        if (purpose !== 'remove') throw error
+      })
+      await journal.forget(this)
+    }
     if (this.#closed) return
-    const forgetting = this.#shared.journal?.forget(this)
-    if (forgetting) return await forgetting.then(() => this.close())
     this.#closed = true
     if (this.#users > 0) {
       await new Promise<void>(resolve => {

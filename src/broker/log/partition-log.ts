@@ -335,6 +335,7 @@ export class PartitionLog {
 
   /**
    * Makes everything durable and closes the files. `clean` is false if something failed: the next start must recover.
+   * Rejects, and can be repeated, while journaled appends cannot be written to their segment.
    */
   async close(): Promise<{ clean: boolean }> {
     await this.cleaning.stop()

@@ -268,8 +268,8 @@ export class Segment {
     await this.file.sync()
   }
 
-  async close(): Promise<void> {
-    await this.file.close()
+  async close(purpose?: 'remove'): Promise<void> {
+    await this.file.close(purpose)
     await this.indexes.close()
   }
 
@@ -277,7 +277,7 @@ export class Segment {
    * Removes the files, the log first: a crash must not leave it without its indexes. A read that is running ends first.
    */
   async remove(): Promise<void> {
-    await this.file.close()
+    await this.file.close('remove')
     await this.#place.fs.remove(this.file.path)
     await this.indexes.remove()
   }
