@@ -137,6 +137,20 @@ test('only a Kafka broker that is the only follower gets the high watermark toge
   await bench.close()
 })
 
+test('a response that ends before the last batch that was read commits nothing on arrival', async () => {
+  const bench = new PartitionBench()
+  const partition = await bench.open({ assignment: { replicas: [1, 2], isr: [1, 2] } })
+  const producer = { producerId: 3n, producerEpoch: 0, leaderEpoch: 0 }
+  const batches = [
+    buildEndMarker({ ...producer, type: 'abort', coordinatorEpoch: 0, offset: 0, timestamp: 1n }),
+    data(10, { ...producer, baseOffset: 1, baseSequence: 0, transactional: true }),
+  ]
+  await partition.log.appendMirror(Buffer.concat(batches), { leaderEpoch: 0, expectedEndOffset: 0 })
+  const [fetched] = await fetchFromLog(bench, query([target(partition)], { replicaId: 2 }), bench.clock)
+  deepStrictEqual([offsets(fetched), fetched?.highWatermark, partition.committedOnArrival(2)], [[0], 0, 0])
+  await bench.close()
+})
+
 test('a replica that is added does not lower the high watermark that the only follower has received', async () => {
   const bench = new PartitionBench()
   const partition = await bench.open({

@@ -169,8 +169,12 @@ function withRecords(
   response.records = ofFollower(limits.query) ? forFollower(found.records, snapshot, limits) : found.records
   const { led, leaderEpoch } = snapshot
   const { nextOffset } = found
-  // A follower limits the high watermark to its own log end.
-  if (nextOffset > response.highWatermark && led?.commitOnArrival(limits.query.replicaId, nextOffset, leaderEpoch))
+  const endsAtNextOffset = response.records.length === found.records.length
+  if (
+    endsAtNextOffset &&
+    nextOffset > response.highWatermark &&
+    led?.commitOnArrival(limits.query.replicaId, nextOffset, leaderEpoch)
+  )
     response.highWatermark = nextOffset
   response.abortedTransactions &&= found.aborted ?? []
   return response

@@ -167,11 +167,15 @@ test("after a truncation, a follower's old records do not count for the new ones
 test('a replica that is added must have what the only follower may have exposed before its next fetch', () => {
   const { replicas, assignment, fetched } = bench()
   const follow = (change: Partial<typeof assignment>) => replicas.follow({ ...assignment, ...change }, 120)
+  fetched(1, 100)
   for (const change of [{}, { isr: [9, 1] }, { replicas: [9, 1], isr: [9] }]) {
     follow(change)
     strictEqual(replicas.commitOnArrival(1, 130), false)
   }
   follow({ replicas: [9, 1], isr: [9, 1] })
+  replicas.fetched({ replicaId: 1, brokerEpoch: -1, fetchOffset: 100 }, 120)
+  strictEqual(replicas.commitOnArrival(1, 130), false, 'the follower sends no broker epoch')
+  fetched(1, 100)
   strictEqual(replicas.commitOnArrival(1, 120), true)
   follow({ isr: [9, 1] })
   fetched(2, 119, 130)
@@ -181,8 +185,9 @@ test('a replica that is added must have what the only follower may have exposed 
 })
 
 test('the only follower leaves the ISR if it restarts without records that it may have exposed', () => {
-  const { replicas, assignment } = bench()
+  const { replicas, assignment, fetched } = bench()
   replicas.follow({ ...assignment, replicas: [9, 1], isr: [9, 1] }, 120)
+  fetched(1, 100)
   replicas.commitOnArrival(1, 120)
   replicas.fetched({ replicaId: 1, brokerEpoch: -1, fetchOffset: 100 }, 120)
   strictEqual(replicas.removeRestarted(1, 100), true)

@@ -144,7 +144,8 @@ export class InSyncReplicas {
   commitOnArrival(replicaId: number, endOffset: number): boolean {
     const { replicas, isr } = this.#assignment
     const isLast = replicas.length === 2 && !this.#proposal && isr.includes(replicaId)
-    if (!isLast || !this.#context.isKafkaBroker(replicaId)) return false
+    // A follower that sends no broker epoch always looks restarted, and would leave the ISR for a discarded response.
+    if (!isLast || !this.#context.isKafkaBroker(replicaId) || this.#hasRestarted(replicaId)) return false
     this.#arrivalEnd = Math.max(this.#arrivalEnd, endOffset)
     this.#arrivalAt = replicaId
     return true
