@@ -1,5 +1,8 @@
 // Whether a mirror topic equals its source: offsets, bytes as Kafka's tools see them, records as Java reads them.
+
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { journalPath } from '../../../src/broker/log/journal-replay.ts'
 import { eventually } from '../eventually.ts'
 import { checkIndexes, type DumpedBatch, dumpLog, tailStartOf } from './logs.ts'
 import type { ConsumeArgs, Consumed, TopicSide } from './topic-side.ts'
@@ -37,17 +40,21 @@ export async function assertEqualTopics(sides: Sides, topic: string): Promise<vo
   for (const { partition, logStart, highWatermark } of partitions) {
     const isTail = (await tailStartOf(sides.mirror, `${topic}-${partition}`)) > 0
     const where = { partition, fromOffset: logStart }
-    const there = await dumpLog(sides.source, topic, where)
-    const compareFiles = async (): Promise<void> => {
-      const [here] = await Promise.all([
-        dumpLog(sides.mirror, topic, where),
-        checkIndexes(sides.mirror, topic, partition),
-      ])
-      assertEqualBatches(here, there, `${topic}-${partition}`)
-    }
+    const [there, dumped] = await Promise.all([
+      dumpLog(sides.source, topic, where),
+      isTail ? undefined : dumpLog(sides.mirror, topic, where),
+      isTail ? undefined : checkIndexes(sides.mirror, topic, partition),
+    ])
     strictEqual(there.length > 0, highWatermark > logStart, `${topic}-${partition} has batches to compare`)
-    // The last batches can be in a node's journal for a few seconds.
-    if (!isTail) await eventually(compareFiles, { intervalMs: 500 })
+    const dumpAll = async (): Promise<DumpedBatch[]> => {
+      const batches = await dumpLog(sides.mirror, topic, where)
+      strictEqual(batches.length, there.length, `the number of batches of ${topic}-${partition}`)
+      return batches
+    }
+    // A node's last batches can be in its journal for a few seconds.
+    const mayGrow = dumped && dumped.length < there.length && existsSync(journalPath(sides.mirror.dataDirectory))
+    const here = mayGrow ? await eventually(dumpAll, { intervalMs: 500 }) : dumped
+    if (here) assertEqualBatches(here, there, `${topic}-${partition}`)
     const replicas = [...(isTail ? [sides.mirror] : []), ...(sides.replicas ?? [])]
     await assertEqualReplicas({ ...sides, replicas }, { topic, partition, logStart, there })
   }
