@@ -268,14 +268,12 @@ test('on a full disk, a log is deleted without the loss of what another has in t
     const disk = fillableDisk(t)
     const kept = await site.append(0, 'kept')
     await site.append(1, 'of the old topic')
+    const later = await site.append(2, 'in a later frame')
     disk.isFull = true
-    await site.log(1).delete()
-    const createEmpty = (copy: string) => {
-      mkdirSync(`${copy}/orders-1`)
-      writeFileSync(segmentOf(copy, 1), NOTHING)
-    }
+    await site.store.deleteLog('orders', 1)
     disk.isFull = false
-    deepEqual(await site.afterKill(createEmpty), [kept, NOTHING, NOTHING])
+    await site.openLog(1)
+    deepEqual(await site.afterKill(), [kept, NOTHING, later])
   }))
 
 test('on a full disk, a failed truncation, a reopening, a stop and a start lose nothing', t =>

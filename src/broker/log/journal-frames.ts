@@ -5,7 +5,7 @@
  *     entry  place of its file's name entry (4), place of the file's previous entry (4), length (4), position (8), bytes
  *
  * A place is a byte offset in the journal. A name entry refers to itself, and its bytes are the file's relative path.
- * Its position is -1 if the file's entries are erased. Each generation overwrites the previous one from the start.
+ * Its position is 0, or ERASED if the file's entries no longer count. Each generation overwrites the previous one from the start.
  */
 import { crc32c } from '../../kafka/protocol/batches/crc32c.ts'
 
@@ -13,7 +13,8 @@ const FRAME = { crc: 0, size: 4, generation: 8, entries: 12 }
 const ENTRY = { name: 0, previous: 4, length: 8, position: 12, bytes: 20 }
 
 export const NO_ENTRY = -1
-const ERASED = -1
+/** The polynomial of CRC-32C. It replaces zeros without changing the frame's CRC, so a kill cannot tear an erasure. */
+const ERASED = 0x1_05ec_76f1n
 
 export interface JournaledAppend {
   readonly name: string
@@ -100,12 +101,9 @@ export class JournalFrames {
     return { at, frame }
   }
 
-  /** A replay skips the appends of the file with this name entry, which must be sealed. */
+  /** A replay skips the appends of the file with this name entry. */
   erase(nameAt: number): void {
-    let frameAt = 0
-    while (endOf(this.#bytes, frameAt) <= nameAt) frameAt = endOf(this.#bytes, frameAt)
-    this.#view.setFloat64(nameAt + ENTRY.position, ERASED, true)
-    this.#view.setUint32(frameAt + FRAME.crc, crcOf(this.#bytes, frameAt), true)
+    this.#view.setBigUint64(nameAt + ENTRY.position, ERASED, true)
   }
 
   beginGeneration(): void {
@@ -124,7 +122,7 @@ export function* appendsIn(journal: Buffer): Generator<JournaledAppend> {
     const end = endOf(journal, frameAt)
     for (let at = frameAt + FRAME.entries; at < end; at += ENTRY.bytes + bytesAt(at).length) {
       const nameAt = view.getInt32(at + ENTRY.name, true)
-      if (nameAt === at || view.getFloat64(nameAt + ENTRY.position, true) === ERASED) continue
+      if (nameAt === at || view.getBigUint64(nameAt + ENTRY.position, true) === ERASED) continue
       const position = view.getFloat64(at + ENTRY.position, true)
       yield { name: bytesAt(nameAt).toString(), position, bytes: bytesAt(at) }
     }

@@ -7,7 +7,7 @@ import { seededRandom } from '../../core/fakes/seeded-random.ts'
 import { silentLogger } from '../../core/logger.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
-import { MemoryFileSystem } from './fakes/memory-file-system.ts'
+import { MemoryFileSystem, systemError } from './fakes/memory-file-system.ts'
 import { defaultLogConfig as config } from './log-config.ts'
 import { LogStore } from './log-store.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -162,6 +162,33 @@ test('a deleted log is gone, and what a crash leaves of it goes at the next star
     [],
   )
 })
+
+test('a full disk does not prevent a deletion, and a new log of that name waits for the checkpoints', async () => {
+  const fs = new MemoryFileSystem()
+  const first = await store(fs)
+  await (await open(first)).truncateFullyAndStartAt(5000)
+  await first.saveCheckpoints()
+  fs.failWhen = ({ name }) => (name === 'write' ? systemError('ENOSPC', name) : undefined)
+  await first.deleteLog('orders', 0)
+  await rejects(open(first), { code: 'ENOSPC' })
+  deepStrictEqual(await first.partitions(), [])
+  fs.failWhen = () => undefined
+  await append(await open(first))
+  fs.crash(seededRandom(3))
+  strictEqual((await open(await store(fs))).logStartOffset, 0)
+})
+
+for (const step of ['rename', 'sync'])
+  test(`a deletion that has failed at its ${step} is completed before the name is used again`, async () => {
+    const fs = new MemoryFileSystem()
+    const first = await store(fs)
+    await append(await open(first))
+    fs.failWhen = ({ name }) => (name === step ? systemError('EIO', name) : undefined)
+    await rejects(first.deleteLog('orders', 0), { code: 'EIO' })
+    fs.failWhen = () => undefined
+    const next = await first.openLog({ topic: 'orders', partition: 0, topicId: randomUuid(), config })
+    strictEqual(next.logEndOffset, 0)
+  })
 
 test('a new log of the same name inherits nothing', async () => {
   const fs = new MemoryFileSystem()

@@ -81,6 +81,8 @@ export class LogStore {
   readonly #unverified: Set<string>
   /** Partitions that recovery has shortened. They must not open until a checkpoint says so. */
   readonly #shrunk = new Set<string>()
+  /** Logs whose deletion has not succeeded yet. It is repeated before their name is used again. */
+  readonly #condemned = new Map<string, PartitionLog | undefined>()
   readonly #checkpoints: StoreCheckpoints
   /** As found on disk, for the opening that follows: to read ten thousand small files twice takes its time. */
   readonly #topicIds = new Map<string, Uuid>()
@@ -191,6 +193,8 @@ export class LogStore {
     return this.#alone(name, async () => {
       const open = this.#logs.get(name)
       if (open) return open
+      if (this.#condemned.has(name)) await this.#completeDeletion(name)
+      if (this.#checkpoints.mayBeInherited(name)) await this.saveCheckpoints()
       const { clock, logger } = this.#options
       const recover = this.#unverified.has(name)
       const storedTopicId = this.#topicIds.get(name)
@@ -232,20 +236,25 @@ export class LogStore {
     return this.openLog(options)
   }
 
-  /** Closes and removes a log, open or not. */
+  /** Closes and removes a log, open or not. It writes no file first, so that it can free a full disk. */
   deleteLog(topic: string, partition: number): Promise<void> {
     const name = partitionDirectoryName(topic, partition)
     return this.#alone(name, async () => {
-      const log = this.#logs.get(name)
+      this.#condemned.getOrInsert(name, this.#logs.get(name))
       this.#logs.delete(name)
       this.#unverified.delete(name)
       this.#topicIds.delete(name)
-      // Durably before the directory goes, as in setAside.
-      this.#checkpoints.forget(name)
-      await this.saveCheckpoints()
-      if (log) this.#removeLater(await log.delete())
-      else await this.#fs.removeDirectory(`${this.directory}/${name}`)
+      await this.#completeDeletion(name)
     })
+  }
+
+  async #completeDeletion(name: string): Promise<void> {
+    const log = this.#condemned.get(name)
+    if (log) this.#removeLater(await log.delete())
+    else await this.#fs.removeDirectory(`${this.directory}/${name}`)
+    this.#condemned.delete(name)
+    this.#checkpoints.forget(name)
+    await this.saveCheckpoints().catch(() => this.#planSave())
   }
 
   /** Removing large files takes long, and a promote in joined mode waits for `deleteLog` before it admits producers. */

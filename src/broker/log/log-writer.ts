@@ -23,6 +23,8 @@ export class LogWriter {
   /** Set by a failure after which memory and disk may differ: nothing is written any more. */
   #failure: LogError | undefined
   #closed = false
+  /** The directory's path since `delete` has renamed it. */
+  #deletedPath: string | undefined
   #corruptFrom = Number.POSITIVE_INFINITY
   /** The pass that runs does more than sync the active segment. */
   #thorough = false
@@ -188,16 +190,17 @@ export class LogWriter {
     })
   }
 
-  /** Closes the log and renames its directory. If the caller does not remove that, the next start does. */
+  /** Closes the log and renames its directory. If the caller does not remove that, the next start does. It can be repeated. */
   delete(of: { topic: string; partition: number }): Promise<string> {
     return this.#queue.run(async () => {
       this.#closed = true
       const { directory, environment, segments } = this.#contents
       const parent = directory.slice(0, directory.lastIndexOf('/'))
-      const condemned = `${parent}/${deletedDirectoryName(of.topic, of.partition)}`
+      const condemned = this.#deletedPath ?? `${parent}/${deletedDirectoryName(of.topic, of.partition)}`
       await this.#flusher.exclusive(async () => {
         for (const segment of segments.all) await segment.close('remove')
-        await environment.fs.rename(directory, condemned)
+        if (!this.#deletedPath) await environment.fs.rename(directory, condemned)
+        this.#deletedPath = condemned
         await environment.fs.syncDirectory(parent)
       })
       return condemned

@@ -13,6 +13,8 @@ export class StoreCheckpoints {
   readonly #highWatermarks: OffsetCheckpoint
   /** First offsets that were not cleaned yet. */
   readonly #cleaned: OffsetCheckpoint
+  /** Logs that are forgotten, but may still be in the files. */
+  readonly #forgotten = new Set<string>()
 
   private constructor(files: readonly [OffsetCheckpoint, OffsetCheckpoint, OffsetCheckpoint, OffsetCheckpoint]) {
     const [recoveryPoints, logStarts, highWatermarks, cleaned] = files
@@ -77,6 +79,12 @@ export class StoreCheckpoints {
 
   forget(name: string): void {
     for (const file of this.#files) file.delete(name)
+    this.#forgotten.add(name)
+  }
+
+  /** If true, `save` must precede the creation of a log with this name, which a crash would leave with the old offsets. */
+  mayBeInherited(name: string): boolean {
+    return this.#forgotten.has(name)
   }
 
   highWatermark(name: string): number | undefined {
@@ -89,6 +97,8 @@ export class StoreCheckpoints {
 
   /** Resolves when everything noted before the call is durable; files without changes are not written. */
   async save(): Promise<void> {
+    const forgotten = [...this.#forgotten]
     for (const file of this.#files) await file.save()
+    for (const name of forgotten) this.#forgotten.delete(name)
   }
 }
