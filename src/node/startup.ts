@@ -1,4 +1,6 @@
 /** What has been started, to be stopped in reverse order: after a failed start or at the end. */
+import { messageOf } from '../core/errors.ts'
+
 export class Startup {
   readonly #stops: { readonly name: string; readonly stop: () => Promise<unknown> | unknown }[] = []
   #stopping: Promise<void> | undefined
@@ -15,14 +17,15 @@ export class Startup {
   }
 
   async #stopAll(): Promise<void> {
-    const failures: unknown[] = []
+    const failures: Error[] = []
     for (const { name, stop } of this.#stops.toReversed()) {
       try {
         await stop()
       } catch (error) {
-        failures.push(new Error(`${name} did not stop cleanly`, { cause: error }))
+        failures.push(new Error(`${name}: ${messageOf(error)}`, { cause: error }))
       }
     }
-    if (failures.length > 0) throw new AggregateError(failures, 'the node did not stop cleanly')
+    if (failures.length > 0)
+      throw new AggregateError(failures, `the node did not stop cleanly (${failures.map(messageOf).join('; ')})`)
   }
 }
