@@ -5,6 +5,7 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { resolve } from 'node:path'
 import { setTimeout as latency } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { lockstepAt } from '../src/cli/fakes/run-command.ts'
@@ -41,6 +42,8 @@ const { values, positionals } = parseArgs({
     megabytes: { type: 'string' },
     /** Replaces each case's batch size, in KB. */
     batch: { type: 'string' },
+    /** Runs the node from another checkout, such as an earlier release. */
+    root: { type: 'string' },
     cold: { type: 'boolean' },
     /** Turns the node's direct I/O off. */
     'page-cache': { type: 'boolean' },
@@ -156,7 +159,9 @@ async function startSource(opened: Opened): Promise<Source & SourceResponse & { 
 function copyWithLockstep(source: Source, backlog: Backlog): Promise<CopyRate> {
   return withOpened(async opened => {
     const properties = values['page-cache'] ? { 'lockstep.log.direct.io.enable': 'false' } : {}
-    const node = await opened.add(LockstepNode.start({ properties }))
+    const node = await opened.add(
+      LockstepNode.start({ properties, ...(values.root && { root: resolve(values.root) }) }),
+    )
     const client = await opened.add(ClusterClient.connect(node.bootstrap))
     const topic = await mirrorTopic(node, source, { topic: backlog.topic, run: 0 })
     const rate = await watch(client, { ...backlog, topic }, node)
