@@ -234,14 +234,6 @@ function fillableDisk(t: TestContext): { isFull: boolean } {
   return disk
 }
 
-/** Restarts from a copy, on a disk that has room. */
-async function afterKillWithRoom(site: Site, disk: { isFull: boolean }): Promise<Buffer[]> {
-  disk.isFull = false
-  const contents = await site.afterKill()
-  disk.isFull = true
-  return contents
-}
-
 test('a full disk refuses an append for which the journal has no space, and keeps those that it has taken', t =>
   withSite({}, async site => {
     const disk = fillableDisk(t)
@@ -259,8 +251,8 @@ test('a full disk refuses an append for which the journal has no space, and keep
     )
     ok(taken.length > 2)
     deepEqual(await site.read(0), Buffer.concat(taken))
-    deepEqual(await afterKillWithRoom(site, disk), [Buffer.concat(taken), NOTHING, NOTHING])
     disk.isFull = false
+    deepEqual(await site.afterKill(), [Buffer.concat(taken), NOTHING, NOTHING])
   }))
 
 test('on a full disk, a log is deleted without the loss of what another has in the journal', t =>
@@ -286,7 +278,8 @@ test('on a full disk, a failed truncation, a reopening, a stop and a start lose 
     await rejects(site.store.reopenLog({ topic: 'orders', partition: 0, config: defaultLogConfig }), /ENOSPC/)
     await rejects(site.store.close(), /ENOSPC/)
     await rejects(Site.open(site.directory), /orders-0.*append-journal: ENOSPC.*Free some disk space/)
-    deepEqual(await afterKillWithRoom(site, disk), [Buffer.concat([first, second]), other, NOTHING])
+    disk.isFull = false
+    deepEqual(await site.afterKill(), [Buffer.concat([first, second]), other, NOTHING])
   }))
 
 test('a log that has failed on a full disk is reopened with its journaled appends once there is room', t =>
