@@ -163,20 +163,23 @@ test('a deleted log is gone, and what a crash leaves of it goes at the next star
   )
 })
 
-test('a full disk does not prevent a deletion, and a new log of that name waits for the checkpoints', async () => {
-  const fs = new MemoryFileSystem()
-  const first = await store(fs)
-  await (await open(first)).truncateFullyAndStartAt(5000)
-  await first.saveCheckpoints()
-  fs.failWhen = ({ name }) => (name === 'write' ? systemError('ENOSPC', name) : undefined)
-  await first.deleteLog('orders', 0)
-  await rejects(open(first), { code: 'ENOSPC' })
-  deepStrictEqual(await first.partitions(), [])
-  fs.failWhen = () => undefined
-  await append(await open(first))
-  fs.crash(seededRandom(3))
-  strictEqual((await open(await store(fs))).logStartOffset, 0)
-})
+for (const removal of ['deleteLog', 'setAside'] as const)
+  test(`a full disk does not prevent ${removal}, and a new log of that name waits for the checkpoints`, async () => {
+    const fs = new MemoryFileSystem()
+    const earlier = await store(fs)
+    await (await open(earlier)).truncateFullyAndStartAt(5000)
+    await earlier.close()
+    const first = await store(fs)
+    if (removal === 'deleteLog') await open(first)
+    fs.failWhen = ({ name }) => (name === 'write' ? systemError('ENOSPC', name) : undefined)
+    await first[removal]('orders', 0)
+    await rejects(open(first), { code: 'ENOSPC' })
+    deepStrictEqual(await first.partitions(), [])
+    fs.failWhen = () => undefined
+    await append(await open(first))
+    fs.crash(seededRandom(3))
+    strictEqual((await open(await store(fs))).logStartOffset, 0)
+  })
 
 for (const step of ['rename', 'sync'])
   test(`a deletion that has failed at its ${step} is completed before the name is used again`, async () => {

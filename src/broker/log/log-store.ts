@@ -175,14 +175,12 @@ export class LogStore {
   async setAside(topic: string, partition: number): Promise<string> {
     const name = partitionDirectoryName(topic, partition)
     return await this.#alone(name, async () => {
-      // Durably before the directory goes: a later log of that name must not inherit them.
-      this.#checkpoints.forget(name)
-      await this.saveCheckpoints()
       const target = `${this.directory}/${strayDirectoryName(topic, partition)}`
       await this.#fs.rename(`${this.directory}/${name}`, target)
       await this.#fs.syncDirectory(this.directory)
       this.#unverified.delete(name)
       this.#topicIds.delete(name)
+      await this.#forgetCheckpoints(name)
       return target
     })
   }
@@ -253,6 +251,11 @@ export class LogStore {
     if (log) this.#removeLater(await log.delete())
     else await this.#fs.removeDirectory(`${this.directory}/${name}`)
     this.#condemned.delete(name)
+    await this.#forgetCheckpoints(name)
+  }
+
+  /** The directory must be gone. If the save fails, a new log of this name waits for it, and a start repeats it. */
+  async #forgetCheckpoints(name: string): Promise<void> {
     this.#checkpoints.forget(name)
     await this.saveCheckpoints().catch(() => this.#planSave())
   }
