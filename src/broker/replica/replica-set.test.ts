@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { chosenSeeds } from '../../core/fakes/chosen-seed.ts'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
 import { seededRandom } from '../../core/fakes/seeded-random.ts'
+import { type Logger, silentLogger } from '../../core/logger.ts'
 import { randomUuid, ZERO_UUID } from '../../core/uuid.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
 import { ErrorCode, errorName } from '../../kafka/protocol/errors.ts'
@@ -129,5 +130,23 @@ test('idle producers are forgotten after producer.id.expiration.ms', async () =>
   deepStrictEqual(known(), [5n])
   await clock.advance(1_200_000)
   deepStrictEqual(known(), [])
+  await node.close()
+})
+
+test('a storage error that repeats is logged once a minute for each partition, and another error at once', async t => {
+  const clock = new ManualClock()
+  const error = t.mock.fn<Logger['error']>()
+  const logger: Logger = { ...silentLogger, error, child: () => logger }
+  const node = await TestNode.start({ clock, logger })
+  await node.createTopic('orders', { partitions: 2 })
+  const fail = (index: number, message: string) =>
+    node.replicas.storageFailed(node.partition('orders', index), new Error(message))
+  for (const index of [0, 0, 1, 0]) fail(index, 'full')
+  await clock.advance(60_000)
+  for (const message of ['full', 'full', 'broken']) fail(0, message)
+  deepStrictEqual(
+    error.mock.calls.map(({ arguments: [, fields] }) => Object.values(fields ?? {}).join(' ')),
+    ['orders-0 full', 'orders-1 full', 'orders-0 full', 'orders-0 broken'],
+  )
   await node.close()
 })

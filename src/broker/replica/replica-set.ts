@@ -52,6 +52,7 @@ const PARALLEL_REMOVALS = 512
 const FLUSH_INTERVAL_MS = 5000
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_EXPIRY_CHECK_MS = 600_000
+const FAILURE_LOG_MS = 60_000
 
 export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendContext {
   readonly name = 'replica'
@@ -64,6 +65,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
   readonly #logger: Logger
   readonly #hosted = new HostedReplicas()
   readonly #flush: BackgroundFlush
+  readonly #loggedFailures = new WeakMap<Replica, { readonly error: string; readonly atMs: number }>()
   readonly #reopening: Reopening
   /** Role changes that follow from metadata, from a reopened log and from the truncation guard must not interleave. */
   readonly #roleChanges = new SerialQueue()
@@ -174,7 +176,7 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
 
   /** Takes a failed log offline, and retries reopening it with recovery. */
   storageFailed(replica: Replica, error: unknown): void {
-    this.#logger.error('the log of a partition failed', { partition: replica.name, error: messageOf(error) })
+    this.#logFailure(replica, messageOf(error))
     const present = this.#hosted.get(replicaKey(replica.topicId, replica.index))
     if (present !== replica) return
     this.#options.storageFailed?.(error)
@@ -186,6 +188,15 @@ export class ReplicaSet implements ImageSubscriber, PartitionSource, AppendConte
       present,
       new PartitionUnavailable(ErrorCode.KAFKA_STORAGE_ERROR, `${replica.name}: ${messageOf(error)}`),
     )
+  }
+
+  /** On a full disk, each retry of each append and flush has the same error. */
+  #logFailure(replica: Replica, error: string): void {
+    const nowMs = this.clock.monotonicMs()
+    const last = this.#loggedFailures.get(replica)
+    if (last?.error === error && nowMs - last.atMs < FAILURE_LOG_MS) return
+    this.#loggedFailures.set(replica, { error, atMs: nowMs })
+    this.#logger.error('the log of a partition failed', { partition: replica.name, error })
   }
 
   onImage(image: MetadataImage, delta: MetadataDelta): Promise<void> {
