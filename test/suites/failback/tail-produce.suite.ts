@@ -1,7 +1,7 @@
 /** `lockstep tail produce` against a standalone node, whose log is read from its disk. */
 import { deepEqual } from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Partitioners } from 'kafkajs'
 import { descriptionOf, descriptionPath } from '../../../src/cli/commands/tail/export-layout.ts'
@@ -16,6 +16,7 @@ import { retryingKafkaJs } from '../../support/clients/kafkajs.ts'
 import { freePorts } from '../../support/free-port.ts'
 import { HoldingProxy } from '../../support/hostile/holding-proxy.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
+import { awaitSegments } from '../../support/node-journal.ts'
 import { Opened } from '../../support/opened.ts'
 import { administer } from '../../support/scenarios/peers-fixture.ts'
 import {
@@ -68,6 +69,7 @@ async function readFromDisk(node: LockstepNode, topic: string, partition: number
   const offsets = await administer({ node }, admin => admin.fetchTopicOffsets(topic))
   const start = Number(offsets.find(found => found.partition === partition)?.low)
   const path = join(node.dataDirectory, `${topic}-${partition}`, `${'0'.repeat(20)}.log`)
+  await awaitSegments(dirname(path))
   const log = await readFile(path).catch(error => (error.code === 'ENOENT' ? Buffer.alloc(0) : Promise.reject(error)))
   return [...batchesIn(log)]
     .flatMap(header => (isControl(header) || header.lastOffset < start ? [] : recordsOf(log, header)))

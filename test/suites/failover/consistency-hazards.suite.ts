@@ -27,6 +27,7 @@ import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { startJoinedNode } from '../../support/kafka/joined-node.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
+import { settleJournal } from '../../support/node-journal.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { kafkaSide } from '../../support/scenarios/both-modes.ts'
@@ -37,7 +38,6 @@ import { endsOf } from '../../support/scenarios/joined-copies.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
 import { writeSecretKey } from '../../support/security/secret-key-file.ts'
-import { settleJournal } from '../../support/settle-journal.ts'
 
 const skip = skipWithout('java')
 const opened = new Opened()

@@ -1,10 +1,11 @@
 // Kinds of damage to one partition directory of a stopped node.
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { settleJournal } from '../settle-journal.ts'
+import { awaitSegments, settleJournal } from '../node-journal.ts'
 
 /** Paths of the segments that hold data, in offset order. */
 export async function segmentsIn(directory: string): Promise<string[]> {
+  await awaitSegments(directory)
   const paths: string[] = []
   for (const name of (await readdir(directory)).filter(name => name.endsWith('.log')).sort())
     if ((await stat(join(directory, name))).size > 0) paths.push(join(directory, name))

@@ -4,7 +4,7 @@ import { open, readFile, truncate } from 'node:fs/promises'
 import { readBatchHeader } from '../../../src/kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../src/kafka/protocol/batches/batch-iteration.ts'
 import { crc32c } from '../../../src/kafka/protocol/batches/crc32c.ts'
-import { settleJournal } from '../settle-journal.ts'
+import { settleJournal } from '../node-journal.ts'
 import type { TopicSide } from './topic-side.ts'
 
 /** Flips a bit of the last byte of a partition's first batch on the disk of the source; doing it again repairs it. */

@@ -1,8 +1,5 @@
 // Whether a mirror topic equals its source: offsets, bytes as Kafka's tools see them, records as Java reads them.
-
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
-import { existsSync } from 'node:fs'
-import { journalPath } from '../../../src/broker/log/journal-replay.ts'
 import { eventually } from '../eventually.ts'
 import { checkIndexes, type DumpedBatch, dumpLog, tailStartOf } from './logs.ts'
 import type { ConsumeArgs, Consumed, TopicSide } from './topic-side.ts'
@@ -40,20 +37,12 @@ export async function assertEqualTopics(sides: Sides, topic: string): Promise<vo
   for (const { partition, logStart, highWatermark } of partitions) {
     const isTail = (await tailStartOf(sides.mirror, `${topic}-${partition}`)) > 0
     const where = { partition, fromOffset: logStart }
-    const [there, dumped] = await Promise.all([
+    const [there, here] = await Promise.all([
       dumpLog(sides.source, topic, where),
       isTail ? undefined : dumpLog(sides.mirror, topic, where),
       isTail ? undefined : checkIndexes(sides.mirror, topic, partition),
     ])
     strictEqual(there.length > 0, highWatermark > logStart, `${topic}-${partition} has batches to compare`)
-    const dumpAll = async (): Promise<DumpedBatch[]> => {
-      const batches = await dumpLog(sides.mirror, topic, where)
-      strictEqual(batches.length, there.length, `the number of batches of ${topic}-${partition}`)
-      return batches
-    }
-    // A node's last batches can be in its journal for a few seconds.
-    const mayGrow = dumped && dumped.length < there.length && existsSync(journalPath(sides.mirror.dataDirectory))
-    const here = mayGrow ? await eventually(dumpAll, { intervalMs: 500 }) : dumped
     if (here) assertEqualBatches(here, there, `${topic}-${partition}`)
     const replicas = [...(isTail ? [sides.mirror] : []), ...(sides.replicas ?? [])]
     await assertEqualReplicas({ ...sides, replicas }, { topic, partition, logStart, there })

@@ -12,6 +12,7 @@ import { recordsOf } from '../../../src/kafka/protocol/batches/records-of.ts'
 import { retryingKafkaJs } from '../clients/kafkajs.ts'
 import { eventually } from '../eventually.ts'
 import { LockstepNode } from '../lockstep-process.ts'
+import { awaitSegments } from '../node-journal.ts'
 import { Opened } from '../opened.ts'
 import { MirrorLink } from './mirror-link.ts'
 
@@ -140,6 +141,7 @@ export async function batchesOnDisk(peer: Broker, topic: string, partition: numb
 
 async function segmentsOf({ node }: Broker, topic: string, partition: number): Promise<Buffer[]> {
   const folder = join(node.dataDirectory, `${topic}-${partition}`)
+  await awaitSegments(folder)
   const names = (await readdir(folder)).filter(name => name.endsWith('.log')).sort()
   return await Promise.all(names.map(name => readFile(join(folder, name))))
 }

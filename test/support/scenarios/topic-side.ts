@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { ClientPlace, ClientSecurity } from '../clients/client-record.ts'
 import { javaProperties } from '../clients/client-security.ts'
 import type { JavaDriver } from '../java/driver.ts'
+import { awaitSegments } from '../node-journal.ts'
 
 /** What a new topic is like; one partition with one replica by default. */
 export interface TopicOptions {
@@ -166,6 +167,7 @@ export class TopicSide {
   async files(topic: string, partition: number, endings: readonly string[]): Promise<string[]> {
     const folder = join(this.dataDirectory, `${topic}-${partition}`)
     if (!existsSync(folder)) throw new Error(`no folder ${folder}`)
+    await awaitSegments(folder)
     const names = await readdir(folder)
     return names
       .filter(name => endings.some(ending => /^\d{20}\./.test(name) && name.endsWith(ending)))
