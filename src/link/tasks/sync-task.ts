@@ -114,9 +114,10 @@ export class SyncTask {
     const before = this.#errors.map(error => error.message).join()
     this.#errors = errors
     if (errors.map(error => error.message).join() === before) return
-    if (errors.length === 0) this.#options.logger.info('a sync task has recovered', { task: this.name })
-    else
-      this.#options.logger.warn('a sync task has errors', { task: this.name, count: errors.length, first: errors[0] })
+    if (!errors[0]) return this.#options.logger.info('a sync task has recovered', { task: this.name })
+    // A group can read thousands of topics.
+    const { groupTopics: _, ...first } = errors[0]
+    this.#options.logger.warn('a sync task has errors', { task: this.name, count: errors.length, first })
   }
 }
 

@@ -725,3 +725,65 @@ test("a mirror that has caught up on another node since that node's last report 
   const [{ checks }] = await Promise.all([engine.cutovers.check('west', { selection }), nodes.advance(10_000)])
   equal(checks.find(({ name }) => name === 'lag')?.status, 'PASSED')
 })
+
+/** The group `shop` reads `orders`, and `billing` reads `payments`. */
+async function withTwoMirrors(prefix = '') {
+  const fixture = await mirroring({ ...syncing, ...(prefix && { 'cluster.link.prefix': prefix }) })
+  fixture.source.addTopic('payments', 1).partitions[0]?.append(batchAt(0, 10))
+  await fixture.engine.createMirror('west', { ...mirrorRequest('payments'), mirrorTopicName: `${prefix}payments` })
+  commitAtSource(fixture, 'shop', { 'orders/0': 1 })
+  commitAtSource(fixture, 'billing', { 'payments/0': 1 })
+  await run(fixture, 31)
+  const verdict = async (topic: string, each?: (tick: number) => unknown) => {
+    const { of } = await report(fixture, { selection: { names: [prefix + topic] } }, each)
+    const { reasons } = fixture.engine.describeMirror('west', prefix + topic).health
+    const ofTasks = of('mirrors').matchAll(/^(\w+) ConsumerOffsetSync/gm)
+    return { findings: [...ofTasks].map(([, status]) => status), health: reasons.map(({ code }) => code) }
+  }
+  return { fixture, verdict }
+}
+
+const unaffected = { findings: ['WARNING'], health: [] }
+const affected = { findings: ['FAILED'], health: ['TASK_FAILING'] }
+
+test('the sync error of a mirror whose topic was deleted does not pass to the other mirrors', async () => {
+  const { fixture, verdict } = await withTwoMirrors()
+  fixture.cluster.unreachable.add('payments')
+  await run(fixture, 31)
+  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
+  // The topic is deleted during the round that the check starts.
+  const { promise, resolve } = Promise.withResolvers<void>()
+  fixture.source.metadataSilence = promise
+  const found = await verdict('orders', tick => {
+    if (tick === 0) fixture.cluster.deleteTopic('payments')
+    if (tick === 1) resolve()
+  })
+  deepEqual([fixture.engine.describeLink('west').topicNames, found], [['orders'], unaffected])
+})
+
+test('a sync error that names a source topic affects only its mirror, which has a prefix', async () => {
+  const { fixture, verdict } = await withTwoMirrors('west.')
+  fixture.source.unreadable.add('payments')
+  await run(fixture, 31)
+  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
+})
+
+test('the sync error of a group affects only the mirrors that the group reads', async () => {
+  const { fixture, verdict } = await withTwoMirrors()
+  const commit = fixture.cluster.commit.bind(fixture.cluster)
+  fixture.cluster.commit = (group, offsets) =>
+    group === 'billing' ? { kind: 'failed', message: 'UNKNOWN_TOPIC_OR_PARTITION' } : commit(group, offsets)
+  commitAtSource(fixture, 'billing', { 'payments/0': 2 })
+  await run(fixture, 31)
+  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
+  commitAtSource(fixture, 'billing', { 'payments/0': 2, 'orders/1': 2 })
+  await run(fixture, 6)
+  deepEqual(await verdict('orders'), affected)
+})
+
+test('the sync error of a group whose topics are unknown affects every mirror', async () => {
+  const { fixture, verdict } = await withTwoMirrors()
+  fixture.source.deniedGroups.add('billing')
+  await run(fixture, 31)
+  deepEqual([await verdict('orders'), await verdict('payments')], [affected, affected])
+})

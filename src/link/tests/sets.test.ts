@@ -112,7 +112,6 @@ test('an error of the final sync blocks the topic that it names, or all topics i
           records.some(({ mirrorTopic }) => mirrorTopic === 'b')
             ? [{ code: 'INTERNAL_ERROR', message: 'b: refused', ...(topic && { topic }) }]
             : [],
-        link: { groupStates: { all: () => [] } },
       },
       units,
     )

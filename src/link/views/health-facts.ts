@@ -10,6 +10,7 @@ import type { LinkRuntime } from '../runtime/link-runtime.ts'
 import type { OperationContext } from '../runtime/operation-context.ts'
 import { isEstablished, isFollowing, isSettled, isStopping, phaseOf } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
+import { affectsAnyMirror, errorsNaming } from '../tasks/affected-mirrors.ts'
 import { loopMessage } from '../tasks/topics/chain-check.ts'
 import { withRemedy } from './failure-remedies.ts'
 import type { LagParts, Live } from './lag-view.ts'
@@ -47,7 +48,7 @@ export function healthOf(context: HealthParts, record: MirrorRecord, live: Live)
   // While the link has an error, those of its tasks only repeat it. But a mirror can fetch again before that error ends.
   const brief = link?.failure === undefined ? undefined : healthWith([])
   if (brief && brief.level !== 'HEALTHY') return brief
-  const health = healthWith(runtime ? taskErrorsOf(context, record, runtime) : [])
+  const health = healthWith(runtime ? taskErrorsOf(record, runtime) : [])
   // Any other reason is a likelier cause of a comparison that fails.
   const uncompared = (health.level === 'HEALTHY' && runtime?.comparison.failureOf(record)) || []
   return uncompared.length > 0 ? mirrorHealth({ ...facts, conditions: uncompared }) : health
@@ -135,11 +136,11 @@ export function pendingReason(record: MirrorRecord, { topic, runtime }: Live): s
   return errors[0] === undefined ? (reason ?? null) : `waiting: ${errors[0].message}`
 }
 
-function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkRuntime): TaskFailure[] {
+function taskErrorsOf(record: MirrorRecord, runtime: LinkRuntime): TaskFailure[] {
   return mirrorTasks.flatMap(name => {
     const task = runtime.task(name)
     if (!task?.errors.length || !task.isConfigured) return []
-    const message = name === 'SchemaSync' ? schemaErrorOf(record, runtime) : errorOf(context, record, task.errors)
+    const message = name === 'SchemaSync' ? schemaErrorOf(record, runtime) : errorOf(record, task.errors)
     return message === undefined ? [] : [{ task: name, message }]
   })
 }
@@ -148,24 +149,5 @@ function taskErrorsOf(context: HealthParts, record: MirrorRecord, runtime: LinkR
 const schemaErrorOf = ({ sourceTopic }: MirrorRecord, { schemas }: LinkRuntime): string | undefined =>
   schemas.isEnabled ? schemas.status.blockerOf(sourceTopic)?.message : undefined
 
-function errorOf({ desired }: HealthParts, record: MirrorRecord, errors: readonly TaskError[]): string | undefined {
-  const byTopic = messagesByTopic(errors, () => desired.mirrorsOf(record.linkId))
-  return byTopic.get(record.mirrorTopic) ?? byTopic.get(record.sourceTopic) ?? byTopic.get(undefined)
-}
-
-/** Computed once per run of a task, because every mirror of the link reads it. */
-const attributed = new WeakMap<readonly TaskError[], ReadonlyMap<string | undefined, string>>()
-
-/** The first error about each mirrored topic. The key `undefined` holds the first one that may affect any mirror. */
-function messagesByTopic(
-  errors: readonly TaskError[],
-  mirrors: () => readonly MirrorRecord[],
-): ReadonlyMap<string | undefined, string> {
-  const known = attributed.get(errors)
-  if (known) return known
-  const topics = new Set(mirrors().flatMap(({ mirrorTopic, sourceTopic }) => [mirrorTopic, sourceTopic]))
-  const byTopic = new Map<string | undefined, string>()
-  for (const { topic = '', message } of errors.toReversed()) byTopic.set(topics.has(topic) ? topic : undefined, message)
-  attributed.set(errors, byTopic)
-  return byTopic
-}
+const errorOf = (record: MirrorRecord, errors: readonly TaskError[]): string | undefined =>
+  (errorsNaming(errors, record)[0] ?? errors.find(affectsAnyMirror))?.message

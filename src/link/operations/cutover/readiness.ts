@@ -16,6 +16,7 @@ import { tasksWhere } from '../../api/task-rows.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
+import { affectsAnyMirror, errorsNaming } from '../../tasks/affected-mirrors.ts'
 import { readGroups } from '../../tasks/groups/source-groups.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
 import { type ComparisonContext, groupFindings, recordFindings } from '../comparison/compare-clusters.ts'
@@ -144,18 +145,19 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
 export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
   status === 'FAILED' || (strict && status === 'WARNING')
 
-function checkLink({ view, mirrorViews, coming }: CheckedLink): Finding[] {
+function checkLink({ view, mirrors, mirrorViews, coming }: CheckedLink): Finding[] {
   if (mirrorViews.size + coming.length === 0)
     return [finding('FAILED', view.name, 'No running mirror topic matches the selection.')]
-  const otherTopics = new Set(view.topicNames.filter(topic => !mirrorViews.has(topic)))
   const tasks = view.tasks.filter(({ name }) => name !== 'SchemaSync')
   const refusals = view.health.reasons.filter(({ code }) => code === 'CREDENTIALS_REFUSED')
-  const ofTasks = tasks.flatMap(({ name, errors }) =>
-    errors.map(({ code, message, topic = '' }) => {
-      const blocksPromote = FINAL_SYNCS.has(name) && code !== 'INVALID_REQUEST_ERROR' && !otherTopics.has(topic)
-      return finding(blocksPromote ? 'FAILED' : 'WARNING', name, message)
-    }),
-  )
+  const ofTasks = tasks.flatMap(({ name, errors }) => {
+    const ofSelection = new Set(mirrors.flatMap(mirror => errorsNaming(errors, mirror)))
+    return errors.map(error => {
+      const isAffected = ofSelection.has(error) || affectsAnyMirror(error)
+      const blocksPromote = isAffected && FINAL_SYNCS.has(name) && error.code !== 'INVALID_REQUEST_ERROR'
+      return finding(blocksPromote ? 'FAILED' : 'WARNING', name, error.message)
+    })
+  })
   return [
     ...refusals.map(({ message }) => finding('WARNING', view.name, `The promote may not finish: ${message}.`)),
     ...ofTasks,

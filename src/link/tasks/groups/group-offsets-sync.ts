@@ -25,7 +25,9 @@ import { type GroupToSync, type WriteGroupParts, writeGroup } from './write-grou
 export interface GroupOffsetsParts extends WriteGroupParts, GroupsToSyncParts {}
 
 /** A final sync has read a commit that may not be the group's last. */
-export interface UnstableError extends Required<TaskError> {
+export interface UnstableError extends TaskError {
+  readonly topic: string
+  readonly group: string
   readonly reason: string
 }
 
@@ -111,7 +113,17 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   await clearDeletedOffsets(parts, topics, earlier ?? unbackedOffsets(parts, topics)).catch(error =>
     errors.push(taskErrorOf(error)),
   )
-  return [...errors, ...unstableErrors(parts, topics, found.unstable)]
+  return withGroupTopics([...errors, ...unstableErrors(parts, topics, found.unstable)], found.groups)
+}
+
+function withGroupTopics(errors: readonly TaskError[], groups: readonly GroupToSync[]): readonly TaskError[] {
+  if (errors.length === 0) return errors
+  const byName = new Map<string | undefined, GroupToSync>(groups.map(each => [each.group, each]))
+  return errors.map(error => {
+    const { wanted = [], waiting = [] } = byName.get(error.group) ?? {}
+    const topics = new Set([...wanted, ...waiting].map(({ topic }) => topic))
+    return topics.size === 0 ? error : { ...error, groupTopics: [...topics].sort() }
+  })
 }
 
 /** Never rejects. Configs move only in the direction of the records, so that two links do not copy them back and forth. */

@@ -1,12 +1,11 @@
 /** The last sync of partitions, configs and group offsets before a promote, once for all topics that have caught up. */
 import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import type { GroupSyncStates } from '../groups/group-sync-states.ts'
+import { errorsNaming } from '../affected-mirrors.ts'
 
 export interface FinalSyncParts {
   /** Runs each sync once for these mirrors. */
   readonly finalSyncs: (records: readonly MirrorRecord[]) => Promise<readonly TaskError[]>
-  readonly link: { readonly groupStates: Pick<GroupSyncStates, 'all'> }
 }
 
 const ATTEMPTS_MAX = 3
@@ -18,7 +17,7 @@ const ERRORS_MAX = 10
  * allow one.
  */
 export async function syncUnits(
-  { finalSyncs, link }: FinalSyncParts,
+  { finalSyncs }: FinalSyncParts,
   units: readonly (readonly MirrorRecord[])[],
 ): Promise<(readonly TaskError[])[]> {
   const blocked = new Map<readonly MirrorRecord[], readonly TaskError[]>()
@@ -26,25 +25,11 @@ export async function syncUnits(
     const remaining = units.filter(unit => !blocked.has(unit))
     const errors = await finalSyncs(remaining.flat())
     if (errors.length === 0) break
-    const errorsOf = attribute(errors, link.groupStates)
+    const errorsOf = (record: MirrorRecord): TaskError[] => errorsNaming(errors, record)
     const named = remaining.filter(unit => unit.some(record => errorsOf(record).length > 0))
     if (named.length === 0 || attempt === ATTEMPTS_MAX)
       for (const unit of remaining) blocked.set(unit, errors.slice(0, ERRORS_MAX))
     for (const unit of named) blocked.set(unit, [...new Set(unit.flatMap(errorsOf))].slice(0, ERRORS_MAX))
   }
   return units.map(unit => blocked.get(unit) ?? [])
-}
-
-/** A mirror has the errors of its topic, and of the groups that read it. */
-function attribute(
-  errors: readonly TaskError[],
-  groupStates: Pick<GroupSyncStates, 'all'>,
-): (record: MirrorRecord) => TaskError[] {
-  const byTopic = Map.groupBy(errors, ({ topic }) => topic)
-  const byGroup = Map.groupBy(errors, ({ group }) => group)
-  const offsets = Map.groupBy(groupStates.all(), ({ topic }) => topic)
-  return ({ sourceTopic, mirrorTopic }) => [
-    ...[sourceTopic, mirrorTopic].flatMap(topic => byTopic.get(topic) ?? []),
-    ...(offsets.get(mirrorTopic) ?? []).flatMap(({ group }) => byGroup.get(group) ?? []),
-  ]
 }

@@ -22,7 +22,7 @@ import { isPromoted, type PromotionUnit, promotionUnits } from './promotion-unit
 type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
 
 export interface PromotionParts extends Parts, FinalSyncParts {
-  readonly link: FinalSyncParts['link'] & {
+  readonly link: {
     readonly linkId: MirrorRecord['linkId']
     readonly source: SourceCluster
     readonly schemas: { readonly isEnabled: boolean }
