@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path'
 import { appendsIn } from '../../src/broker/log/journal-frames.ts'
 import { journalPath, replayJournal } from '../../src/broker/log/journal-replay.ts'
 import { nodeFileSystem } from '../../src/broker/log/node-file-system.ts'
+import { isAlive } from './cache.ts'
 import { eventually } from './eventually.ts'
 
 /** Prepares the data directory of a killed node for damage to its segments, which a replay would otherwise repair. */
@@ -30,9 +31,6 @@ export async function awaitSegments(folder: string): Promise<void> {
 }
 
 async function isLocked(dataDirectory: string): Promise<boolean> {
-  try {
-    return process.kill(Number.parseInt(await readFile(join(dataDirectory, '.lock'), 'utf8'), 10), 0)
-  } catch {
-    return false
-  }
+  const owner = Number.parseInt(await readFile(join(dataDirectory, '.lock'), 'utf8').catch(() => ''), 10)
+  return owner > 0 && isAlive(owner)
 }
