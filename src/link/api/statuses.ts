@@ -23,6 +23,6 @@ export interface TaskError {
   /** The topic or the group that failed. The name of a topic is that of the source or of the mirror. */
   readonly topic?: string
   readonly group?: string
-  /** The topics of this cluster that the group reads. Absent if they are unknown. */
-  readonly groupTopics?: readonly string[]
+  /** The topics of this cluster that the error affects, such as those that the group reads. Absent if unknown. */
+  readonly localTopics?: readonly string[]
 }

@@ -116,7 +116,7 @@ export class SyncTask {
     if (errors.map(error => error.message).join() === before) return
     if (!errors[0]) return this.#options.logger.info('a sync task has recovered', { task: this.name })
     // A group can read thousands of topics.
-    const { groupTopics: _, ...first } = errors[0]
+    const { localTopics: _, ...first } = errors[0]
     this.#options.logger.warn('a sync task has errors', { task: this.name, count: errors.length, first })
   }
 }

@@ -776,9 +776,13 @@ test('the sync error of a group affects only the mirrors that the group reads', 
   commitAtSource(fixture, 'billing', { 'payments/0': 2 })
   await run(fixture, 31)
   deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
+  const events: string[] = []
+  fixture.engine.events.subscribe(({ event }) => events.push(event.type))
+  await run(fixture, 2)
   commitAtSource(fixture, 'billing', { 'payments/0': 2, 'orders/1': 2 })
   await run(fixture, 6)
   deepEqual(await verdict('orders'), affected)
+  ok(events.length > 0 && !events.includes('task'), 'the same error is no new event')
 })
 
 test('the sync error of a group whose topics are unknown affects every mirror', async () => {
@@ -786,4 +790,26 @@ test('the sync error of a group whose topics are unknown affects every mirror', 
   fixture.source.deniedGroups.add('billing')
   await run(fixture, 31)
   deepEqual([await verdict('orders'), await verdict('payments')], [affected, affected])
+})
+
+test('the sync error of a pending commit affects only the topic of that commit', async () => {
+  const { fixture, verdict } = await withTwoMirrors()
+  commitAtSource(fixture, 'job', { 'orders/0': 1, 'payments/0': 1 })
+  fixture.source.pendingCommits?.set('job', ['payments/0'])
+  const request = { selection: { names: ['payments'] }, validateOnly: false }
+  await during(fixture, fixture.engine.alterMirrors('west', 'promote', request))
+  await run(fixture, 35)
+  deepEqual([status(fixture, 'payments'), await verdict('orders')], ['PENDING_STOPPED', unaffected])
+})
+
+test('the sync error of a group fails the dry run for a topic whose mirror the cutover would create', async () => {
+  const fixture = await mirroring(autoCreating)
+  fixture.cluster.commit = () => ({ kind: 'failed', message: 'the commit is refused' })
+  commitAtSource(fixture, 'billing', { 'orders/0': 2 })
+  await run(fixture, 31)
+  fixture.source.addTopic('app-1', 1).partitions[0]?.append(batchAt(0, 10))
+  commitAtSource(fixture, 'billing', { 'orders/0': 2, 'app-1/0': 2 })
+  const { of } = await report(fixture, { selection: { pattern: 'app-.*' } })
+  match(of('topics'), /app-1/)
+  match(of('mirrors'), /^FAILED ConsumerOffsetSync: group billing: the commit is refused/)
 })

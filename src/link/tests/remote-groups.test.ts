@@ -232,3 +232,36 @@ test('without the other half of the link the task says what is missing', async (
   deepEqual([task?.state, task?.errors.map(({ code }) => code)], ['IN_ERROR', ['REMOTE_LINK_NOT_FOUND_ERROR']])
   await fixture.stop()
 })
+
+for (const [subject, fail] of [
+  [
+    'group',
+    ({ cluster }: PeerCluster) => Object.assign(cluster, { commit: () => ({ kind: 'failed', message: 'no' }) }),
+  ],
+  [
+    'partition',
+    ({ cluster }: PeerCluster) => Object.assign(cluster.topicNamed('orders')?.logs[0] ?? {}, { isUnreachable: true }),
+  ],
+] as const)
+  test(`the sync error of a ${subject} in a local topic does not affect the mirror of a topic of that name`, async () => {
+    const fixture = new PeerFixture()
+    const { east, west } = fixture
+    await fixture.start({ 'cluster.link.prefix': 'm.' })
+    for (const side of [east, west]) {
+      side.cluster.addTopic('orders', 1)
+      side.write('orders', batchAt(0, 10))
+    }
+    for (const { engine } of [east, west])
+      await engine.createMirror('twin', { ...mirrorRequest('orders'), mirrorTopicName: 'm.orders' })
+    await fixture.pass(1000)
+    await alter(east, syncing(['LOCAL_MIRROR', 'REMOTE_MIRROR']))
+    fail(east)
+    west.cluster.commit('billing', [{ topic: 'm.orders', partition: 0, offset: 7, metadata: '', leaderEpoch: 3 }])
+    await fixture.pass(35_000)
+    const { reasons } = east.engine.describeLink('twin').health
+    deepEqual(
+      [reasons.map(({ code }) => code), east.engine.describeMirror('twin', 'm.orders').health.level],
+      [['TASK_FAILING'], 'HEALTHY'],
+    )
+    await fixture.stop()
+  })

@@ -147,4 +147,5 @@ export class EventSampler {
 }
 
 /** Omits the time of the last success, which changes in every round. */
-const outcomeOf = ({ state, errors }: LinkView['tasks'][number]): string => JSON.stringify([state, errors])
+const outcomeOf = ({ state, errors }: LinkView['tasks'][number]): string =>
+  JSON.stringify([state, errors.map(({ code, message }) => [code, message])])

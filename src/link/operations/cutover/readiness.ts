@@ -153,7 +153,9 @@ function checkLink({ view, mirrors, mirrorViews, coming }: CheckedLink): Finding
   const ofTasks = tasks.flatMap(({ name, errors }) => {
     const ofSelection = new Set(mirrors.flatMap(mirror => errorsNaming(errors, mirror)))
     return errors.map(error => {
-      const isAffected = ofSelection.has(error) || affectsAnyMirror(error)
+      // No sync has found out yet which groups read a topic without a mirror.
+      const mayAffectComing = coming.length > 0 && error.group !== undefined && error.topic === undefined
+      const isAffected = ofSelection.has(error) || affectsAnyMirror(error) || mayAffectComing
       const blocksPromote = isAffected && FINAL_SYNCS.has(name) && error.code !== 'INVALID_REQUEST_ERROR'
       return finding(blocksPromote ? 'FAILED' : 'WARNING', name, error.message)
     })

@@ -113,7 +113,7 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   await clearDeletedOffsets(parts, topics, earlier ?? unbackedOffsets(parts, topics)).catch(error =>
     errors.push(taskErrorOf(error)),
   )
-  return withGroupTopics([...errors, ...unstableErrors(parts, topics, found.unstable)], found.groups)
+  return [...withGroupTopics(errors, found.groups), ...unstableErrors(parts, topics, found.unstable)]
 }
 
 function withGroupTopics(errors: readonly TaskError[], groups: readonly GroupToSync[]): readonly TaskError[] {
@@ -122,7 +122,7 @@ function withGroupTopics(errors: readonly TaskError[], groups: readonly GroupToS
   return errors.map(error => {
     const { wanted = [], waiting = [] } = byName.get(error.group) ?? {}
     const topics = new Set([...wanted, ...waiting].map(({ topic }) => topic))
-    return topics.size === 0 ? error : { ...error, groupTopics: [...topics].sort() }
+    return topics.size === 0 ? error : { ...error, localTopics: [...topics] }
   })
 }
 

@@ -144,7 +144,7 @@ export async function logsOf(
         )
         logs.set(topic.topic, new Map(states))
       } catch (error) {
-        failed.set(topic.topic, taskErrorOf(error, { topic: topic.topic }))
+        failed.set(topic.topic, { ...taskErrorOf(error, { topic: topic.topic }), localTopics: [topic.topic] })
       }
     }),
   )
