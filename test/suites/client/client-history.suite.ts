@@ -229,6 +229,17 @@ describe('client mode with old topics', { skip: skipWithout('java'), concurrency
       deepStrictEqual(await searchHistory(here, topic, [0, 2, sixDaysAgo + 100]), [10, 10, 10])
     })
 
+  test('a search works in a mirror that starts at a marker, which is newer than the records after it', async () => {
+    const [topic, sixDaysAgo] = ['marker-first', Date.now() - 6 * DAY_MS]
+    await createWithAbortedOffsets(topic)
+    await there.produce(topic, { generate: { count: 2, timestamp: sixDaysAgo + 100, timestampStep: 1 } })
+    await there.deleteRecords(topic, { 0: 2 })
+    // The mirror's marker rolls the segment of the fillers.
+    await link.mirror(topic, { 'segment.ms': '1' })
+    await caughtUp(topic)
+    deepStrictEqual(await searchHistory(here, topic, [2, sixDaysAgo + 100]), [2, 2])
+  })
+
   test('the health of a promoted topic names failing searches until its replica is replaced', async () => {
     const times = await writeMarkedHistory('hidden')
     await link.mirror('hidden')

@@ -1,5 +1,5 @@
 /** Reads the record at which a mirror partition begins, for a destination that writes fillers below it. */
-import { isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
+import { isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { recordsIn } from '../../../kafka/protocol/batches/records-of.ts'
 import type { SourceStart } from '../../ports/index.ts'
@@ -13,7 +13,8 @@ export async function sourceStartAt(
   try {
     const bytes = await source.readBatches(sourceTopic, partition, { offset, maxBytes: 1, signal })
     const [header] = batchesIn(bytes)
-    if (!header) return undefined
+    // A marker has the broker's time. Fillers with that time would end the searches for the older records after it.
+    if (!header || isControl(header)) return undefined
     for (const { offset: at, timestamp } of recordsIn(bytes, header))
       if (at >= offset)
         return { timestamp: Math.max(-1, Number(timestamp)), mayBeGap: at > offset || isTransactional(header) }
