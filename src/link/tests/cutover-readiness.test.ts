@@ -4,62 +4,17 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import { coded, textsOf } from '../../core/vocabulary/warnings.ts'
-import type { CutoverRequest } from '../api/cutover-api.ts'
 import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { CrashingProcess } from '../fakes/crashing-process.ts'
 import { makeDistant } from '../fakes/distant-source.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, here, mirroring, round, syncing } from '../fakes/groups-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
+import { autoCreating, during, report, run, selection, status } from '../fakes/readiness-fixture.ts'
 import { responded, runAction, states, writable } from '../fakes/reversed-peers.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 import { type AclBinding, SourceError } from '../ports/index.ts'
 import { allowEveryone, denyWrites, markerOf } from '../ports/write-block-acls.ts'
-
-const selection = { pattern: '.*' }
-const autoCreating = {
-  ...syncing,
-  'auto.create.mirror.topics.enable': 'true',
-  'auto.create.mirror.topics.filters': JSON.stringify({
-    topicFilters: [{ name: 'app-', patternType: 'PREFIXED', filterType: 'INCLUDE' }],
-  }),
-}
-
-const status = (fixture: EngineFixture, topic = 'orders') => fixture.engine.describeMirror('west', topic).status
-
-async function run(fixture: EngineFixture, seconds: number, each: (tick: number) => unknown = () => {}): Promise<void> {
-  for (let tick = 0; tick < seconds * 4; tick++) {
-    each(tick)
-    await fixture.mirrorAll(1)
-    await fixture.clock.advance(250)
-  }
-}
-
-/** Lets time pass until `work` has ended. */
-async function during<T>(fixture: EngineFixture, work: Promise<T>, each?: (tick: number) => unknown): Promise<T> {
-  let isDone = false
-  const done = () => {
-    isDone = true
-  }
-  work.then(done, done)
-  await fixture.settle()
-  for (let tick = 0; !isDone; tick++) await run(fixture, 0.25, () => each?.(tick))
-  return await work
-}
-
-async function report(fixture: EngineFixture, request: Partial<CutoverRequest> = {}, each?: (tick: number) => unknown) {
-  const { ready, checks, topics } = await during(
-    fixture,
-    fixture.engine.cutovers.check('west', { selection, ...request }),
-    each,
-  )
-  const of = (...names: string[]) =>
-    checks
-      .filter(({ name }) => names.includes(name))
-      .flatMap(({ findings }) => findings.map(each => `${each.status} ${each.subject}: ${each.message}`))
-      .join('\n')
-  return { ready, topics, of }
-}
 
 const act = (fixture: EngineFixture, action: MirrorAction, validateOnly = false) =>
   during(fixture, fixture.engine.alterMirrors('west', action, { selection, validateOnly }))
@@ -724,92 +679,4 @@ test("a mirror that has caught up on another node since that node's last report 
   equal(engine.describeMirror('west', 'orders').lagMs, null)
   const [{ checks }] = await Promise.all([engine.cutovers.check('west', { selection }), nodes.advance(10_000)])
   equal(checks.find(({ name }) => name === 'lag')?.status, 'PASSED')
-})
-
-/** The group `shop` reads `orders`, and `billing` reads `payments`. */
-async function withTwoMirrors(prefix = '') {
-  const fixture = await mirroring({ ...syncing, ...(prefix && { 'cluster.link.prefix': prefix }) })
-  fixture.source.addTopic('payments', 1).partitions[0]?.append(batchAt(0, 10))
-  await fixture.engine.createMirror('west', { ...mirrorRequest('payments'), mirrorTopicName: `${prefix}payments` })
-  commitAtSource(fixture, 'shop', { 'orders/0': 1 })
-  commitAtSource(fixture, 'billing', { 'payments/0': 1 })
-  await run(fixture, 31)
-  const verdict = async (topic: string, each?: (tick: number) => unknown) => {
-    const { of } = await report(fixture, { selection: { names: [prefix + topic] } }, each)
-    const { reasons } = fixture.engine.describeMirror('west', prefix + topic).health
-    const ofTasks = of('mirrors').matchAll(/^(\w+) ConsumerOffsetSync/gm)
-    return { findings: [...ofTasks].map(([, status]) => status), health: reasons.map(({ code }) => code) }
-  }
-  return { fixture, verdict }
-}
-
-const unaffected = { findings: ['WARNING'], health: [] }
-const affected = { findings: ['FAILED'], health: ['TASK_FAILING'] }
-
-test('the sync error of a mirror whose topic was deleted does not pass to the other mirrors', async () => {
-  const { fixture, verdict } = await withTwoMirrors()
-  fixture.cluster.unreachable.add('payments')
-  await run(fixture, 31)
-  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
-  // The topic is deleted during the round that the check starts.
-  const { promise, resolve } = Promise.withResolvers<void>()
-  fixture.source.metadataSilence = promise
-  const found = await verdict('orders', tick => {
-    if (tick === 0) fixture.cluster.deleteTopic('payments')
-    if (tick === 1) resolve()
-  })
-  deepEqual([fixture.engine.describeLink('west').topicNames, found], [['orders'], unaffected])
-})
-
-test('a sync error that names a source topic affects only its mirror, which has a prefix', async () => {
-  const { fixture, verdict } = await withTwoMirrors('west.')
-  fixture.source.unreadable.add('payments')
-  await run(fixture, 31)
-  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
-})
-
-test('the sync error of a group affects only the mirrors that the group reads', async () => {
-  const { fixture, verdict } = await withTwoMirrors()
-  const commit = fixture.cluster.commit.bind(fixture.cluster)
-  fixture.cluster.commit = (group, offsets) =>
-    group === 'billing' ? { kind: 'failed', message: 'UNKNOWN_TOPIC_OR_PARTITION' } : commit(group, offsets)
-  commitAtSource(fixture, 'billing', { 'payments/0': 2 })
-  await run(fixture, 31)
-  deepEqual([await verdict('orders'), await verdict('payments')], [unaffected, affected])
-  const events: string[] = []
-  fixture.engine.events.subscribe(({ event }) => events.push(event.type))
-  await run(fixture, 2)
-  commitAtSource(fixture, 'billing', { 'payments/0': 2, 'orders/1': 2 })
-  await run(fixture, 6)
-  deepEqual(await verdict('orders'), affected)
-  ok(events.length > 0 && !events.includes('task'), 'the same error is no new event')
-})
-
-test('the sync error of a group whose topics are unknown affects every mirror', async () => {
-  const { fixture, verdict } = await withTwoMirrors()
-  fixture.source.deniedGroups.add('billing')
-  await run(fixture, 31)
-  deepEqual([await verdict('orders'), await verdict('payments')], [affected, affected])
-})
-
-test('the sync error of a pending commit affects only the topic of that commit', async () => {
-  const { fixture, verdict } = await withTwoMirrors()
-  commitAtSource(fixture, 'job', { 'orders/0': 1, 'payments/0': 1 })
-  fixture.source.pendingCommits?.set('job', ['payments/0'])
-  const request = { selection: { names: ['payments'] }, validateOnly: false }
-  await during(fixture, fixture.engine.alterMirrors('west', 'promote', request))
-  await run(fixture, 35)
-  deepEqual([status(fixture, 'payments'), await verdict('orders')], ['PENDING_STOPPED', unaffected])
-})
-
-test('the sync error of a group fails the dry run for a topic whose mirror the cutover would create', async () => {
-  const fixture = await mirroring(autoCreating)
-  fixture.cluster.commit = () => ({ kind: 'failed', message: 'the commit is refused' })
-  commitAtSource(fixture, 'billing', { 'orders/0': 2 })
-  await run(fixture, 31)
-  fixture.source.addTopic('app-1', 1).partitions[0]?.append(batchAt(0, 10))
-  commitAtSource(fixture, 'billing', { 'orders/0': 2, 'app-1/0': 2 })
-  const { of } = await report(fixture, { selection: { pattern: 'app-.*' } })
-  match(of('topics'), /app-1/)
-  match(of('mirrors'), /^FAILED ConsumerOffsetSync: group billing: the commit is refused/)
 })
