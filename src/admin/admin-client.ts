@@ -1,4 +1,5 @@
 /** The typed client for links and mirror topics. The package exports it and the CLI uses it. It must run on Node 20. */
+import type { Acceptance } from '../core/vocabulary/losses.ts'
 import { type MirrorAction, type MirrorActionOptions, mirrorActionOptions } from '../core/vocabulary/mirror-actions.ts'
 import type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
 import type { CutoverGroupData } from '../rest/schemas/cutover-status.ts'
@@ -208,7 +209,7 @@ export class AdminClient {
     link: string,
     action: MirrorAction,
     topics: TopicSelection,
-    options: AlterMirrorsOptions | undefined,
+    options: (AlterMirrorsOptions & Acceptance) | undefined,
   ): Promise<AlterRow[]> {
     const given: Readonly<Record<string, unknown>> = { ...options }
     const fields = Object.entries(mirrorActionOptions).map(([name, { field }]) => [field, given[name]])
@@ -220,6 +221,7 @@ export class AdminClient {
       body: {
         ...selectionBody(topics),
         ...Object.fromEntries(fields),
+        accept: options?.accept,
         exported: options?.exported,
         await_export: options?.awaitExport,
       },

@@ -17,6 +17,8 @@ export interface OptionRow {
   readonly isOnlyLinkByDefault?: boolean
   /** May be given several times; the action gets a list. */
   readonly repeatable?: boolean
+  /** Turns each value of a repeatable option into entries of that list. */
+  readonly itemsOf?: (value: string) => readonly string[]
   readonly completes?: Completion
 }
 

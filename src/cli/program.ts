@@ -139,7 +139,8 @@ const isOptionalValue = (option: OptionRow) => option.flags.includes('[') && !ta
 function commanderOption(row: OptionRow): Option {
   const option = new Option(row.flags, row.text)
   if (row.required) option.makeOptionMandatory()
-  if (row.repeatable) option.argParser((value: string, before: readonly string[] = []) => [...before, value])
+  if (row.repeatable)
+    option.argParser((value: string, before: readonly string[] = []) => before.concat(row.itemsOf?.(value) ?? value))
   return option
 }
 

@@ -2,6 +2,7 @@
 import { Option } from 'commander'
 import type { AdminClient } from '../../admin/admin-client.ts'
 import { messageOf } from '../../core/errors.ts'
+import type { Acceptance } from '../../core/vocabulary/losses.ts'
 import type { MirrorAction } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow, MirrorData } from '../../rest/schemas/mirrors.ts'
 import { type ConfigOptions, locating } from '../config-option.ts'
@@ -17,7 +18,7 @@ import {
   type ToolContext,
 } from './kafka-tool.ts'
 
-interface Flags extends ConfigOptions {
+interface Flags extends ConfigOptions, Acceptance {
   readonly link?: string
   readonly links?: readonly string[]
   readonly topics?: readonly string[]
@@ -63,7 +64,7 @@ export const kafkaMirrors: KafkaTool<Flags> = {
     'truncate-and-restore': {
       text: 'Delete the divergent records of former source topics and make them mirrors',
       required: ['topics', 'link'],
-      optional: ['includePartitionData', 'validateOnly'],
+      optional: ['includePartitionData', 'validateOnly', 'accept'],
       run: async (context, flags) => throwFailures(await alterOnLink(context, 'truncate-and-restore', flags)),
     },
     'list-state-transition-errors': {
@@ -86,6 +87,7 @@ export const kafkaMirrors: KafkaTool<Flags> = {
     new Option('--pending-stopped-only', 'Describe only mirrors that are being promoted'),
     new Option('--include-partition-data', 'Show the truncation of each partition'),
     new Option('--validate-only', 'Validate a state change and change nothing'),
+    namesOption('--accept <a,b>', 'Codes of the losses to accept, which a refusal names'),
   ],
 }
 
@@ -179,7 +181,11 @@ async function listErrors({ admin, print }: ToolContext, flags: Flags): Promise<
 }
 
 function alteration(action: MirrorAction, text: string): ToolAction<Flags> {
-  return { text, optional: ['topics', 'link', 'validateOnly'], run: (context, flags) => alter(context, action, flags) }
+  return {
+    text,
+    optional: ['topics', 'link', 'validateOnly', 'accept'],
+    run: (context, flags) => alter(context, action, flags),
+  }
 }
 
 /** A failure for one topic or link does not hold up the others. */
@@ -203,7 +209,11 @@ async function alter(context: ToolContext, action: MirrorAction, flags: Flags): 
 /** Resolves to the failures of individual topics. */
 async function alterOnLink(context: ToolContext, action: MirrorAction, flags: Flags): Promise<string[]> {
   const { link = '', topics = [], validateOnly = false, includePartitionData: includePartitions = false } = flags
-  const results = await context.admin.alterMirrors(link, action, topics, { validateOnly, includePartitions })
+  const results = await context.admin.alterMirrors(link, action, topics, {
+    validateOnly,
+    includePartitions,
+    accept: flags.accept,
+  })
   for (const result of results.filter(result => !result.error_code)) {
     const topic = result.mirror_topic_name
     context.print(`The ${action} request for topic ${topic} was ${validateOnly ? 'validated' : 'accepted'}.`)

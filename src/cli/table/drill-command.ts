@@ -1,12 +1,6 @@
 /** The row of `lockstep drill`. */
-import type { CommandRow, OptionRow } from '../command-row.ts'
-import { maybeLink } from './options.ts'
-
-export const ACCEPT: OptionRow = {
-  flags: '--accept <code,...>',
-  text: "count the drill's findings with these codes as warnings, and say so in the report; repeatable",
-  repeatable: true,
-}
+import type { CommandRow } from '../command-row.ts'
+import { ACCEPT, maybeLink } from './options.ts'
 
 export const DRILL_COMMAND: CommandRow = {
   path: 'drill',
@@ -22,7 +16,10 @@ export const DRILL_COMMAND: CommandRow = {
     { flags: '--clean-up', text: 'also delete what the canaries of other drills have left behind' },
     { flags: '--sample <n>', text: 'compare this many offsets at the end of each partition (default: 1000)' },
     { flags: '--timeout <time>', text: 'time limit of the comparison, and of the canary (default: 10m)' },
-    ACCEPT,
+    {
+      ...ACCEPT,
+      text: "count the drill's findings with these codes as warnings, and say so in the report; repeatable",
+    },
   ],
   examples: ['drill --report-dir drills', 'drill --link west --canary orders'],
   load: async () => (await import('../commands/drill/drill.ts')).drill,

@@ -6,7 +6,7 @@ import {
   mirrorActions,
 } from '../../core/vocabulary/mirror-actions.ts'
 import type { CommandRow, OptionRow } from '../command-row.ts'
-import { CONFIG_FILE, config, DRY_RUN, FORCE, link, maybeLink, RESET } from './options.ts'
+import { ACCEPT, CONFIG_FILE, config, DRY_RUN, FORCE, link, maybeLink, RESET } from './options.ts'
 
 const OF_MIRRORS = link('the link that the mirrors belong to')
 const OF_MIRROR = link('the link that the mirror belongs to')
@@ -72,7 +72,7 @@ function actionCommand(action: MirrorAction): CommandRow {
       ...(action === 'failover' ? [DETAILS] : []),
       ...own.map(actionOption),
       ...(action === 'truncate-and-restore' ? EXPORT_OPTIONS : []),
-      ...(action === 'pause' || action === 'resume' ? [] : [FORCE, WAIT]),
+      ...(action === 'pause' || action === 'resume' ? [] : [ACCEPT, FORCE, WAIT]),
     ],
     examples: (EXAMPLES[action] ?? ['orders --link west']).map(args => `${path} ${args}`),
     load: async () => (await import('../commands/mirror/alter.ts')).mirrorActionCommand(action),

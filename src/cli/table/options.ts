@@ -1,4 +1,6 @@
 /** Options that several commands have; used by the tables beside. */
+import { itemsOf } from '../../core/properties.ts'
+import { ACCEPT_SUMMARY } from '../../core/vocabulary/losses.ts'
 import type { OptionRow } from '../command-row.ts'
 
 export const FORCE: OptionRow = { flags: '--force', text: 'skip the confirmation prompt' }
@@ -50,3 +52,10 @@ export const SELECTION: readonly OptionRow[] = [
   names('groups', 'sync the offsets of these groups, written as for --topics'),
   names('exclude-groups', 'do not sync these groups'),
 ]
+
+export const ACCEPT: OptionRow = {
+  flags: '--accept <code,...>',
+  text: `${ACCEPT_SUMMARY}; repeatable`,
+  repeatable: true,
+  itemsOf: codes => itemsOf(codes.toUpperCase()),
+}

@@ -1,9 +1,8 @@
 /** The rows of the commands that act on a whole link, and find the right cluster by themselves. */
 import { mirrorActionOptions, mirrorActions } from '../../core/vocabulary/mirror-actions.ts'
 import type { CommandRow, OptionRow } from '../command-row.ts'
-import { ACCEPT } from './drill-command.ts'
 import { actionOption, DETAILS } from './mirror-commands.ts'
-import { DRY_RUN, FORCE, maybeLink } from './options.ts'
+import { ACCEPT, DRY_RUN, FORCE, maybeLink } from './options.ts'
 
 const LINK = maybeLink('the link (default: the only one)')
 const timeout = (what: string): OptionRow => ({ flags: '--timeout <time>', text: `${what} (default: 5m)` })
@@ -27,6 +26,7 @@ export const STANDBY_COMMANDS: readonly CommandRow[] = [
       ...mirrorActions.failover.options
         .filter(name => name !== 'requireCut' && name !== 'together')
         .map(name => actionOption(mirrorActionOptions[name])),
+      ACCEPT,
       DETAILS,
       timeout('how long to wait for the topics to become writable'),
     ],
@@ -44,7 +44,7 @@ export const STANDBY_COMMANDS: readonly CommandRow[] = [
         flags: '--to <cluster>',
         text: 'the name or id of the new primary; --force needs it if the context names both clusters',
       },
-      ACCEPT,
+      { ...ACCEPT, text: 'accept the findings of the drill and the losses with these codes; repeatable' },
       timeout('time limit of the drill, and of the switch'),
     ],
     examples: ['switchover', 'switchover --to west --force'],
@@ -67,6 +67,7 @@ export const STANDBY_COMMANDS: readonly CommandRow[] = [
         flags: '--standby <cluster>',
         text: 'the name or id of the cluster to make the standby (default: the one that did not fail over last)',
       },
+      ACCEPT,
       timeout('how long to wait for a copy that makes no progress'),
     ],
     examples: ['failback --dry-run', 'failback'],

@@ -1,4 +1,5 @@
 /** The actions on mirror topics and their options. REST routes, admin client, CLI and web UI are derived from these. */
+import type { Acceptance } from './losses.ts'
 
 /** `field` is the name in a REST body and, with dashes, the CLI flag. */
 export const mirrorActionOptions = {
@@ -123,7 +124,7 @@ export const mirrorActions: Readonly<Record<MirrorAction, MirrorActionRow>> = ro
 export const mirrorActionNames = Object.keys(rows) as readonly MirrorAction[]
 
 /** The options of one action, or of any. An absent `keepRetention` defers to the link's property. */
-export type MirrorActionOptions<A extends MirrorAction = MirrorAction> = {
+export type MirrorActionOptions<A extends MirrorAction = MirrorAction> = Acceptance & {
   readonly [Option in (typeof rows)[A]['options'][number]]?: boolean | undefined
 }
 

@@ -294,6 +294,8 @@ export interface AlterMirrorRow {
   readonly errorCode: number | null
   /** The name of the error's row, if it has one. */
   readonly errorName?: string
+  /** With LOSS_NOT_ACCEPTED, the code that a request must accept. */
+  readonly lossCode?: string
   readonly errorMessage: string | null
   readonly lags: readonly MirrorLagView[]
   /** Only in a dry run on an existing mirror. */

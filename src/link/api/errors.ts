@@ -1,6 +1,8 @@
 /** The errors of the link engine. REST responses, CLI exit codes and docs/generated/errors.md derive from them. */
 import { errorFactory } from '../../core/errors.ts'
 import { listed } from '../../core/listed.ts'
+import { howToAccept } from '../../core/vocabulary/losses.ts'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
 import { copiedConfigRemedy } from '../ports/index.ts'
 
 const invalid = { status: 400, restCode: 40002, kafka: 'INVALID_REQUEST', retriable: false } as const
@@ -299,6 +301,10 @@ export const linkErrors = {
     message: (d: { topic: string; state: string; action: string; legal: readonly string[] }) =>
       `Mirror topic '${d.topic}' is ${d.state}, so ${d.action} is not allowed. ` +
       `Allowed actions: ${d.legal.join(', ') || 'none'}.`,
+  },
+  LOSS_NOT_ACCEPTED: {
+    ...invalid,
+    message: (d: Warning) => `${d.message} ${howToAccept(d.code)}`,
   },
   MIRROR_BUSY: {
     ...unavailable,

@@ -197,6 +197,7 @@ function actionRoute(app: RestApp, context: RestContext, action: MirrorAction): 
       const exported = request.body.exported?.map(exportedRange)
       const rows = await context.engine.alterMirrors(link, action, {
         ...options,
+        ...(request.body.accept && { accept: request.body.accept }),
         ...(exported && { exported }),
         ...(action === 'failover' && validateOnly && request.query.drill === 'true' && { isDrill: true }),
         ...(request.body.await_export && { awaitExport: true }),

@@ -1,6 +1,7 @@
 /** Bodies and answers of the mirror operations. */
 
 import { type Static, Type } from 'typebox'
+import { ACCEPT_SUMMARY } from '../../core/vocabulary/losses.ts'
 import { type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import { FailoverConsistencyData } from './consistency.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
@@ -27,12 +28,15 @@ const actionFields = Object.fromEntries(
   Object.values(mirrorActionOptions).map(({ field, summary }) => [field, actionField(summary)]),
 ) as Record<(typeof mirrorActionOptions)[MirrorActionOption]['field'], ReturnType<typeof actionField>>
 
+export const AcceptedLosses = Type.Optional(nullable(Type.Array(Type.String(), { description: ACCEPT_SUMMARY })))
+
 /** Every action accepts all options, and ignores those of other actions. */
 export const AlterMirrorsBody = Type.Object(
   {
     mirror_topic_names: Type.Optional(nullable(Type.Array(Type.String()))),
     mirror_topic_name_pattern: Type.Optional(nullable(Type.String())),
     ...actionFields,
+    accept: AcceptedLosses,
     await_export: actionField('with recopy, keep a diverged topic read-only until a request names the exported ranges'),
     exported: Type.Optional(
       nullable(Type.Array(ExportedRange, { description: 'with recopy, the ranges that the caller has saved durably' })),
@@ -189,6 +193,8 @@ export const AlterMirrorsData = Type.Object({
    * Distinguishes errors that share a code, such as MIRROR_BUSY. Absent for an unlisted error, and in earlier releases.
    */
   error_name: Type.Optional(Type.String()),
+  /** With LOSS_NOT_ACCEPTED, the code that `accept` must contain. */
+  loss_code: Type.Optional(Type.String()),
   error_message: nullable(Type.String()),
   mirror_lags: Type.Array(MirrorLag),
   // Only in a dry run.

@@ -5,6 +5,7 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
+import { warningRowOf } from '../../core/vocabulary/warning-codes.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
 import { endsAtCut } from '../../rest/text/consistency-text.ts'
 import { hadStopped } from '../../rest/text/failover-text.ts'
@@ -44,7 +45,11 @@ const isRecoveryOption = (flag: MirrorActionOption): boolean => RECOVERY_CHOICES
 const fallsBack = (row: AlterRow): boolean => Boolean(row.consistency) && !endsAtCut(row)
 
 export function ActionDialog({ link, action, topics, isWholeLink, close }: ActionDialogProps) {
-  const { flags, dry, done, error, isLoading, act } = useAction(link, action, isWholeLink ? undefined : topics)
+  const { flags, accepted, dry, done, error, isLoading, act } = useAction(
+    link,
+    action,
+    isWholeLink ? undefined : topics,
+  )
   const isConfirmed = useSignal(false)
   const mayFallBack = useSignal(false)
   const isOfSets = action === 'failover' && hasSets(link)
@@ -111,6 +116,7 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure error={error.value} />
       {dry.value ? <ImpactOfRows action={action} rows={dry.value} /> : error.value ? null : <Nothing>Loading…</Nothing>}
+      <LossChoice rows={dry.value ?? []} accepted={accepted} />
       {isOfSets && canDo ? (
         <label class="check">
           <input
@@ -124,6 +130,27 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
       {typed !== undefined && canDo ? <TypedName name={typed} isConfirmed={isConfirmed} /> : null}
     </Dialog>
   )
+}
+
+/** A checkbox for each loss that the node has refused, or that the operator has accepted since. */
+function LossChoice({
+  rows,
+  accepted,
+}: {
+  readonly rows: readonly AlterRow[]
+  readonly accepted: Signal<ReadonlySet<string>>
+}) {
+  const codes = new Set([...accepted.value, ...rows.flatMap(row => row.loss_code ?? [])])
+  return [...codes].sort().map(code => (
+    <label key={code} class="check">
+      <input
+        type="checkbox"
+        checked={accepted.value.has(code)}
+        onClick={() => (accepted.value = toggled(accepted.peek(), code))}
+      />
+      Accept this loss ({code}): {warningRowOf(code)?.meaning}
+    </label>
+  ))
 }
 
 function RecoveryChoice({ flags }: { readonly flags: Signal<ReadonlySet<MirrorActionOption>> }) {
@@ -159,19 +186,21 @@ function isResponding(link: string): boolean {
 /** The answers to the dry run, again for each choice of flags, and to the verb itself. */
 function useAction(link: string, action: string, topics: readonly string[] | undefined) {
   const flags = useSignal<ReadonlySet<MirrorActionOption>>(new Set())
+  const accepted = useSignal<ReadonlySet<string>>(new Set())
   const dry = useSignal<readonly AlterRow[] | undefined>(undefined)
   const done = useSignal<readonly AlterRow[] | undefined>(undefined)
   const error = useSignal<unknown>(undefined)
   const isLoading = useSignal(false)
   const loadInto = async (into: typeof dry, isDry: boolean, more: readonly MirrorActionOption[] = []) => {
-    const requested = flags.peek()
+    const [requested, losses] = [flags.peek(), accepted.peek()]
     const body = {
       ...(topics ? { mirror_topic_names: topics } : { mirror_topic_name_pattern: '.*' }),
       ...Object.fromEntries([...requested, ...more].map(flag => [mirrorActionOptions[flag].field, true])),
+      ...(losses.size > 0 && { accept: [...losses] }),
     }
     const query = { validate_only: isDry ? 'true' : undefined }
     // Of a dry run whose flags somebody has changed meanwhile nothing is told: another one is on its way.
-    const isWanted = () => !isDry || requested === flags.peek()
+    const isWanted = () => !isDry || (requested === flags.peek() && losses === accepted.peek())
     isLoading.value = true
     error.value = undefined
     try {
@@ -184,9 +213,10 @@ function useAction(link: string, action: string, topics: readonly string[] | und
   }
   useEffect(() => {
     void loadInto(dry, true)
-  }, [flags.value])
+  }, [flags.value, accepted.value])
   return {
     flags,
+    accepted,
     dry,
     done,
     error,
@@ -195,7 +225,7 @@ function useAction(link: string, action: string, topics: readonly string[] | und
   }
 }
 
-function toggled(flags: ReadonlySet<MirrorActionOption>, flag: MirrorActionOption): ReadonlySet<MirrorActionOption> {
+function toggled<T>(flags: ReadonlySet<T>, flag: T): ReadonlySet<T> {
   const changed = new Set(flags)
   if (!changed.delete(flag)) changed.add(flag)
   return changed

@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../../../core/errors.ts'
-import { itemsOf } from '../../../core/properties.ts'
 import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -32,7 +31,7 @@ export const drill: CommandAction<Options> = async (context, _args, options) => 
   const request = {
     sample: wholeNumber('--sample', options.sample, 1) ?? SAMPLE_DEFAULT,
     timeoutMs: lengthOfTime('--timeout', options.timeout ?? '10m'),
-    accepted: new Set(options.accept?.flatMap(codes => itemsOf(codes.toUpperCase()))),
+    accepted: new Set(options.accept),
     canary: topic === undefined ? undefined : { topic, name: CANARY_PREFIX + randomBytes(6).toString('hex') },
     cleansUp: options.cleanUp,
     progress: (step: string): void => void (terminal.errIsScreen && terminal.err(`${step}…\n`)),

@@ -1,5 +1,7 @@
 /** What failover, switchover and failback share: the question before the change, and the wait after it. */
+
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { hasCompleted, type MirrorAction } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { type CommandContext, confirm } from '../../context.ts'
@@ -12,7 +14,7 @@ import { counted } from '../../words.ts'
 import { peerText } from '../mirror/wait.ts'
 import type { PairOptions, Side } from './pair.ts'
 
-export interface ChangeOptions extends PairOptions {
+export interface ChangeOptions extends PairOptions, Acceptance {
   readonly force?: boolean
   readonly dryRun?: boolean
   readonly timeout?: string

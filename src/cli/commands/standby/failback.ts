@@ -76,7 +76,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
     RESTORABLE.includes(mirrors.get(topic)?.mirror_status ?? 'STOPPED') &&
     (other?.mirrors.get(topic)?.mirror_status ?? 'STOPPED') === 'STOPPED'
   const send: Request = (more, selection = { pattern: '.*' }) =>
-    side.context.admin.alterMirrors(pair.name, RESTORE, selection, { recopy: true, ...more })
+    side.context.admin.alterMirrors(pair.name, RESTORE, selection, { recopy: true, accept: options.accept, ...more })
   const preview = await previewOf(side, other, send)
   // A topic that the primary has recreated is accepted, so only a refusal shows that it is still gone.
   const gone = preview.filter(row => isRefused(row) && isDeleted(row.mirror_topic_name))

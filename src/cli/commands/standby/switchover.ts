@@ -1,7 +1,6 @@
 /** `lockstep switchover`: swaps the primary and the standby while both work, without losing a record. */
 import { durationText } from '../../../core/duration-text.ts'
 import { listed } from '../../../core/listed.ts'
-import { itemsOf } from '../../../core/properties.ts'
 import { shellWord } from '../../../core/shell-words.ts'
 import { RESTART_CLIENTS } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
@@ -37,7 +36,6 @@ import {
 
 interface Options extends ChangeOptions {
   readonly to?: string
-  readonly accept?: readonly string[]
 }
 
 interface Target {
@@ -86,7 +84,12 @@ export const switchover: CommandAction<Options> = async (context, _args, options
   const selection = waiting.length === mirrors.length ? { pattern: '.*' } : namesOf(waiting)
   const reverse = async (validateOnly: boolean): Promise<string[]> => {
     if (waiting.length === 0) return []
-    const request = { together: true, validateOnly, retryTimeoutMs: validateOnly ? undefined : timeoutMs }
+    const request = {
+      together: true,
+      accept: options.accept,
+      validateOnly,
+      retryTimeoutMs: validateOnly ? undefined : timeoutMs,
+    }
     const rows = await side.context.admin.alterMirrors(pair.name, REVERSE, selection, request)
     const refusals = withRefusals(rows.filter(isRefused))
     if (refusals.length > 0) throw new PartlyFailed(`the switchover was refused.\n${listed(warningsOf(refusals), 3)}`)
@@ -138,7 +141,7 @@ async function check(pair: Pair, side: Side, options: Options, timeoutMs: number
   if (problem?.error_code === 'AUTHORIZATION_ERROR')
     throw new PartlyFailed(`no topic was switched, because ${problem.error_message}`)
   await settleGroups(side, options)
-  const accepted = new Set(options.accept?.flatMap(codes => itemsOf(codes.toUpperCase())))
+  const accepted = new Set(options.accept)
   const progress = (step: string): void => void (terminal.errIsScreen && terminal.err(`${step}…\n`))
   const { report, error } = await terminal.interruptible(async signal => {
     const outcome = await runDrill({ admin, link, sample: SAMPLE_DEFAULT, timeoutMs, accepted, signal, progress })

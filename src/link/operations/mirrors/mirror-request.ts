@@ -8,6 +8,7 @@ import type { AlterMirrorRow, ExportedRange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { NodeUnreachable } from '../../api/node-api.ts'
 import type { MirrorSelection } from '../../api/statuses.ts'
+import { UnacceptedLoss } from '../../api/unaccepted-loss.ts'
 import { conditionOf, MirrorLogConflict, NotLinkCoordinator } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
@@ -76,6 +77,7 @@ export function failureOf(
   return {
     errorCode,
     ...(known && { errorName: known.code }),
+    ...(error instanceof UnacceptedLoss && { lossCode: error.loss.code }),
     errorMessage: messageOf(error),
     partitions: [],
     openTransactions: 0,
