@@ -62,7 +62,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: apply
-          image: lockstep:0.6.0
+          image: lockstep:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -111,7 +111,7 @@ spec:
               topologyKey: kubernetes.io/hostname
       containers:
         - name: lockstep
-          image: lockstep:0.6.0
+          image: lockstep:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

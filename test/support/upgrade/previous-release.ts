@@ -12,6 +12,7 @@ export const RELEASES = {
   '0.3.0': '506358f9abbae7d9510d0632d9181bd40906b44c',
   '0.4.0': '4661eed281c271c326c3404c2d35f1276a3384c1',
   '0.5.0': '2c02ff88bbe70d6a0c051b47a6d3a8ca6d9d04c6',
+  '0.6.0': '3bd65e9abebdc155f736d8d29f89a897ab87129b',
 } as const
 export type Release = keyof typeof RELEASES
 
