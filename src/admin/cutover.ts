@@ -14,6 +14,7 @@ export const cutoverBody = (options: CutoverOptions): object => ({
   block_writes: options.blockWrites,
   source_allows_everyone: options.sourceAllowsEveryone,
   allow_lockout: options.allowLockout,
+  accept: options.accept,
   strict: options.strict,
   max_lag_ms: options.maxLagMs,
   quiet_period_ms: options.quietPeriodMs,

@@ -1,6 +1,6 @@
 /** The row of `lockstep cutover`. */
 import type { CommandRow } from '../command-row.ts'
-import { FORCE, link } from './options.ts'
+import { ACCEPT, FORCE, link } from './options.ts'
 
 export const CUTOVER_COMMAND: CommandRow = {
   path: 'cutover',
@@ -32,6 +32,7 @@ export const CUTOVER_COMMAND: CommandRow = {
       flags: '--unblock',
       text: 'lift the write block of the named topics, or of the last cutover, after it has ended',
     },
+    ACCEPT,
     FORCE,
   ],
   examples: [

@@ -1,5 +1,7 @@
 /** The options of a cutover that the engine and the admin client share. */
-export interface CutoverSettings {
+import type { Acceptance } from './losses.ts'
+
+export interface CutoverSettings extends Acceptance {
   /** Denies writes at the source with an ACL, instead of waiting for the producers to stop. */
   readonly blockWrites?: boolean | undefined
   /** The source's `allow.everyone.if.no.acl.found`. Required to block a topic that has no ACL. */

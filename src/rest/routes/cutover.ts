@@ -91,6 +91,7 @@ const requestOf = (body: CutoverBody): CutoverRequest => ({
   blockWrites: body.block_writes,
   sourceAllowsEveryone: body.source_allows_everyone,
   allowLockout: body.allow_lockout,
+  accept: body.accept ?? undefined,
   strict: body.strict,
   maxLagMs: body.max_lag_ms,
   quietPeriodMs: body.quiet_period_ms,

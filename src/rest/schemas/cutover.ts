@@ -3,6 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { item, nullable } from './envelope.ts'
 import { CheckStatus, FindingData } from './findings.ts'
+import { AcceptedLosses } from './mirrors.ts'
 import { warningFields } from './warnings.ts'
 
 const Milliseconds = Type.Optional(Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }))
@@ -17,6 +18,7 @@ export const CutoverBody = Type.Object(
     source_allows_everyone: Type.Optional(Type.Boolean()),
     /** Proceeds although active clients will be denied access at the destination. */
     allow_lockout: Type.Optional(Type.Boolean()),
+    accept: AcceptedLosses,
     /** Warnings also make the link not ready. */
     strict: Type.Optional(Type.Boolean()),
     max_lag_ms: Milliseconds,

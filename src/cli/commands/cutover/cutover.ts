@@ -30,6 +30,7 @@ interface Options {
   readonly blockWrites?: boolean
   readonly sourceAllowsEveryone?: string
   readonly allowLockout?: boolean
+  readonly accept?: readonly string[]
   readonly quietPeriod?: string
   readonly timeout?: string
   readonly status?: boolean
@@ -266,6 +267,7 @@ function bodyOf(topics: readonly string[], options: Options): CutoverOptions {
     sourceAllowsEveryone: allows === undefined ? undefined : allows === 'true',
     // A node of an earlier release refuses the field.
     allowLockout: options.allowLockout || undefined,
+    accept: options.accept,
     maxLagMs: optionalMs('--max-lag', maxLag),
     quietPeriodMs: optionalMs('--quiet-period', quietPeriod),
     timeoutMs: optionalMs('--timeout', timeout),

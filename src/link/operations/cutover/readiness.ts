@@ -9,6 +9,7 @@ import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { finding, worstFirst } from '../../../core/vocabulary/findings.ts'
 import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
+import { accepts } from '../../../core/vocabulary/losses.ts'
 import { distinct } from '../../../core/vocabulary/warnings.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckName } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
@@ -67,10 +68,10 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   // for each. The margin lets the first request fail with an error that names the broker.
   const timeoutMs = Math.max(TIMEOUT_MS_MIN, link.configs.must('default.api.timeout.ms') + MARGIN_MS)
   const run = async (name: ReadinessCheckName, onError: Finding['status'], check: () => Promise<Finding[]>) => {
-    const findings = await withDeadline(link.clock, timeoutMs, () => link.source.whileResponding(check)).catch(
-      error => [finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`)],
-    )
-    findings.sort(worstFirst)
+    const found = await withDeadline(link.clock, timeoutMs, () => link.source.whileResponding(check)).catch(error => [
+      finding(onError, link.view.name, `The ${name} check could not run: ${messageOf(error)}`),
+    ])
+    const findings = found.map(each => unlessAccepted(each, request)).sort(worstFirst)
     return { name, status: findings[0]?.status ?? 'PASSED', findings } as const
   }
   const preview = link.previewPromote({ isPoll: false })
@@ -141,6 +142,10 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     checks,
   }
 }
+
+/** A blocking finding with a code is a loss, and only a warning if the request names it. */
+const unlessAccepted = (found: Finding, request: CutoverRequest): Finding =>
+  found.status === 'FAILED' && found.code && accepts(request, found.code) ? { ...found, status: 'WARNING' } : found
 
 export const preventsCutover = (status: string, { strict = false }: CutoverRequest): boolean =>
   status === 'FAILED' || (strict && status === 'WARNING')
