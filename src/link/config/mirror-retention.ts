@@ -1,5 +1,10 @@
 /** Decides what deletes the records of a mirror, in every mode. Pure. */
-import { type MirrorRetention, RETENTION_KEYS, retentionLimits } from '../../core/vocabulary/retention-limits.ts'
+import {
+  type MirrorRetention,
+  RETENTION_KEYS,
+  type RetentionLimits,
+  retentionLimits,
+} from '../../core/vocabulary/retention-limits.ts'
 import type { DestinationTopicConfig } from '../ports/index.ts'
 
 export interface RetentionFacts {
@@ -45,6 +50,13 @@ export function mirrorRetention(facts: RetentionFacts): MirrorRetention {
     origin: own.length > 0 ? 'MIRROR' : 'DEFAULT',
     keepsSourceRecords: isPartlySynced || own.length === 0 || !deletes,
   }
+}
+
+/** The limits for the records that the source never had, in a mirror that otherwise follows its source. */
+export function historyLimits({ configOf, keys, knowsDefaults }: RetentionFacts): RetentionLimits {
+  const deletes = configOf('cleanup.policy')?.value?.includes('delete') === true
+  const applies = (key: string): boolean => keys.includes(key) && (knowsDefaults || configOf(key)?.overridden === true)
+  return retentionLimits(key => (deletes && applies(key) ? configOf(key)?.value : undefined))
 }
 
 export function retentionText({ origin, retentionMs, retentionBytes, keepsSourceRecords }: MirrorRetention): string {

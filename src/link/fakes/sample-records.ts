@@ -81,6 +81,7 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
     {
       partition: 1,
       stopOffset: 2 ** 52,
+      logStartOffset: 0,
       lastSourceEpoch: 3,
       timeMs: 6,
       lastSourceFetchOffset: 9,

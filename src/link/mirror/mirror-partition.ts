@@ -86,6 +86,8 @@ export interface MirrorPartitionOptions extends Pick<GapGuardOptions, 'copies' |
   readonly suspensions: Suspensions
   /** True if the mirror deletes what the source has deleted. */
   readonly followsLogStart: () => boolean
+  /** The source never had the records below this offset. See `MirrorRecord.historyEnds`. */
+  readonly historyEnd: () => number
   readonly settings: () => MirrorSettings
   readonly clock: Clock
   readonly random: Random
@@ -382,10 +384,18 @@ export class MirrorPartition implements FetchSink {
 
   /** Makes the log start offset follow the source's at once. Undefined if it does already. */
   releaseLogStart(): Promise<unknown> | undefined {
-    const { log, trail, followsLogStart } = this.#options
+    const { log, trail } = this.#options
     const offset = trail.release()
     const evidence = { reason: 'source_log_start', sourceLogStart: offset } as const
-    return offset > log.state().logStartOffset && followsLogStart() ? log.raiseLogStart(offset, evidence) : undefined
+    return offset > log.state().logStartOffset && this.#follows(offset)
+      ? log.raiseLogStart(offset, evidence)
+      : undefined
+  }
+
+  /** True if the source has deleted the records below this log start offset, and the mirror deletes them too. */
+  #follows(sourceLogStart: number): boolean {
+    const { historyEnd, followsLogStart } = this.#options
+    return sourceLogStart > historyEnd() && followsLogStart()
   }
 
   #responded(response: FetchedBatches, state: MirrorLogState): void {
@@ -448,9 +458,9 @@ export class MirrorPartition implements FetchSink {
     sourceEnd: number,
     { logStartOffset, logEndOffset }: MirrorLogState = this.#options.log.state(),
   ): Promise<MirrorLogState> | undefined {
-    const { log, followsLogStart, trail, metrics } = this.#options
+    const { log, trail, metrics } = this.#options
     const hasOlder = sourceLogStart > logStartOffset
-    const follows = hasOlder && followsLogStart()
+    const follows = hasOlder && this.#follows(sourceLogStart)
     metrics.deletableEnd = hasOlder ? trail.allowed(sourceLogStart) : 0
     metrics.trailsLogStart = follows && metrics.deletableEnd < sourceLogStart
     const target = follows ? Math.min(metrics.deletableEnd, logEndOffset) : 0
@@ -489,7 +499,7 @@ export class MirrorPartition implements FetchSink {
   ): Promise<SinkDecision> {
     const foreign = await this.#foreignTail()
     if (foreign) return foreign
-    const { log, metrics, logger, followsLogStart } = this.#options
+    const { log, metrics, logger } = this.#options
     const { earliest, latest, sentMs } = transientError
     const { logEndOffset } = log.state()
     if (transientError.fetchOffset !== this.position().offset) return 'continue'
@@ -504,7 +514,7 @@ export class MirrorPartition implements FetchSink {
       this.#assertKeepsCut(earliest)
       const skipped = await skipDeleted(this.#repairParts, {
         earliest,
-        followLogStart: followsLogStart() && !this.#keepsRecordsBelow(earliest),
+        followLogStart: this.#follows(earliest) && !this.#keepsRecordsBelow(earliest),
         closeTransactions: next => this.#gaps.closeDeleted({ earliest, next }),
       })
       this.#fetchFrom = earliest

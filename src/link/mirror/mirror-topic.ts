@@ -231,6 +231,7 @@ export class MirrorTopic {
     const ledger = new EpochLedger(key, { desired, journal, recordsLed: tracksLeaderEpochs })
     const owner = this.#owner(signal)
     const rules = this.#rules
+    const current = (): MirrorRecord => desired.mirror(record.linkId, record.mirrorTopic) ?? record
     return new MirrorPartition({
       sourceTopicId,
       log,
@@ -252,9 +253,8 @@ export class MirrorTopic {
       topicErrors: this.#transientErrors,
       suspensions: this.#options.suspensions,
       settings,
-      followsLogStart: () =>
-        this.#options.topicConfigs.retentionOf(desired.mirror(record.linkId, record.mirrorTopic) ?? record).origin ===
-        'SOURCE',
+      followsLogStart: () => this.#options.topicConfigs.retentionOf(current()).origin === 'SOURCE',
+      historyEnd: () => current().historyEnds?.[partition] ?? 0,
       clock,
       random,
       logger: this.#partitionLogger,

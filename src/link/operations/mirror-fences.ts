@@ -77,10 +77,15 @@ export class MirrorFences extends FenceKeeper {
     const { desired, topicConfigs, runtime } = this.#context
     const record = [...desired.mirrorsOfTopic(topicId)].find(({ state }) => state !== 'STOPPED')
     if (!this.#isReplayed() || !record || !desired.link(record.linkId)) return undefined
-    const { retentionMs, retentionBytes, keepsSourceRecords } = topicConfigs.retentionOf(record)
-    if (retentionMs < 0 && retentionBytes < 0) return undefined
+    const retention = topicConfigs.retentionOf(record)
     const deletableEnd = runtime(record.linkId)?.mirror(record.mirrorTopic)?.metrics[partition]?.deletableEnd ?? 0
-    return { retentionMs, retentionBytes, endOffset: keepsSourceRecords ? deletableEnd : Number.POSITIVE_INFINITY }
+    // The source cannot delete the records that it never had, so the topic's retention must.
+    const historyEnd = record.historyEnds?.[partition] ?? 0
+    const hasHistory = retention.origin === 'SOURCE' && deletableEnd > 0 && deletableEnd <= historyEnd
+    const { retentionMs, retentionBytes } = hasHistory ? topicConfigs.historyLimitsOf(record) : retention
+    if (retentionMs < 0 && retentionBytes < 0) return undefined
+    const endOffset = retention.keepsSourceRecords ? deletableEnd : Number.POSITIVE_INFINITY
+    return { retentionMs, retentionBytes, endOffset }
   }
 
   /** The kind of fence that the topic has, or had when its handover began. */

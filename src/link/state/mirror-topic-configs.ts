@@ -6,8 +6,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Uuid } from '../../core/uuid.ts'
 import { isRaisedSegmentBytes } from '../../core/vocabulary/raised-segment-bytes.ts'
-import { keepsLess, type MirrorRetention, RETENTION_KEYS } from '../../core/vocabulary/retention-limits.ts'
-import { isSetByOperator, mirrorRetention, type RetentionFacts } from '../config/mirror-retention.ts'
+import {
+  keepsLess,
+  type MirrorRetention,
+  RETENTION_KEYS,
+  type RetentionLimits,
+} from '../../core/vocabulary/retention-limits.ts'
+import { historyLimits, isSetByOperator, mirrorRetention, type RetentionFacts } from '../config/mirror-retention.ts'
 import { copiedTopicConfigsOf } from '../config/topic-rules.ts'
 import type { Destination, DestinationAdmin, DestinationTopicConfig, FenceKind } from '../ports/index.ts'
 import type { DesiredState } from './desired-state.ts'
@@ -167,6 +172,11 @@ export class MirrorTopicConfigs {
   /** The mirror's retention, now or after a change. */
   retentionOf(record: MirrorRecord, change?: RetentionChange): MirrorRetention {
     return mirrorRetention(this.#retentionFacts(record, change))
+  }
+
+  /** What deletes the records below the record's `historyEnds` while the mirror follows its source. */
+  historyLimitsOf(record: MirrorRecord): RetentionLimits {
+    return historyLimits(this.#retentionFacts(record))
   }
 
   /** The retention configs that the operator has set on the mirror. */

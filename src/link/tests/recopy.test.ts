@@ -140,15 +140,6 @@ test('a recopy names the offsets of the groups that the link does not sync, as f
   )
 })
 
-test('a restore warns of history that the mirror will delete', async t => {
-  const fixture = await failedOver(t, 0)
-  const log = fixture.west.cluster.topicNamed('orders')?.logs[0]
-  ok(log)
-  log.logStartOffset = 2
-  const row = await restore(fixture, { validateOnly: true })
-  match(String(textsOf(row?.warnings ?? [])), /Only this cluster has the records of partition 0 below offset 2/)
-})
-
 test("the stranded range begins with a transaction that the peer's failover has aborted, however long ago", async t => {
   const fixture = new PeerFixture()
   t.after(() => fixture.stop())

@@ -40,6 +40,8 @@ export function stopPointOf(
   return {
     partition,
     stopOffset,
+    // A log that was never fetched gets its start offset during the stop.
+    logStartOffset: Math.max(log.state().logStartOffset, record.startOffsets[partition] ?? 0),
     lastSourceEpoch: rangesBelow(ranges, stopOffset).at(-1)?.epoch,
     timeMs: clock.nowMs(),
     lastSourceFetchOffset: report?.lastSourceFetchOffset ?? -1,

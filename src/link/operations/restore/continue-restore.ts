@@ -17,6 +17,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import { phaseOf } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
 import { settleGroups } from '../../tasks/groups/settle-groups.ts'
+import { withHistoryEnds } from '../../tasks/reversal/kept-history.ts'
 import { finishGivingBack } from '../../tasks/reversal/return-source.ts'
 import { finishGivingUp, giveUpRestore } from './give-up-restore.ts'
 import { assertNoTransactions, endTransactions, endTransactionsInLogs } from './open-transactions.ts'
@@ -156,7 +157,7 @@ export async function decideRestore(
       if (!record.restore) return record
       const restore = { ...record.restore, truncations }
       return {
-        ...record,
+        ...withHistoryEnds(record, plan.historyEnds),
         startOffsets: starts(record, truncations),
         restore,
         ...(rebatchedEnds.length > 0 && { rebatchedEnds }),

@@ -6,7 +6,6 @@
 import { mapBounded } from '../../../core/async/bounded-work.ts'
 import type { Phase } from '../../../core/async/phases.ts'
 import { durationText } from '../../../core/duration-text.ts'
-import { listed } from '../../../core/listed.ts'
 import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { RecopyView } from '../../api/engine-api.ts'
@@ -30,6 +29,7 @@ import { type OperationContext, querySource, requireRunning } from '../../runtim
 import { takeoverOf } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
+import { historyEndOf } from '../../tasks/reversal/kept-history.ts'
 import { type ComparedPartition, planRecopy } from './plan-recopy.ts'
 import { recordedEnds } from './recorded-ends.ts'
 import { hasManualWriteBlock } from './replace-write-block.ts'
@@ -57,6 +57,8 @@ export interface RestorePlan {
   readonly partitions: readonly ComparedPartition[]
   /** See `MirrorRecord.rebatchedEnds`. Empty unless the remote cluster alone is in client mode. */
   readonly rebatchedEnds: readonly number[]
+  /** See `MirrorRecord.historyEnds`. */
+  readonly historyEnds: readonly number[]
   /** Present if the topic can become a mirror only by a new copy. */
   readonly recopy?: { readonly reason: string; readonly view: RecopyView }
   /** The fence takes the place of an operator's DENY WRITE. */
@@ -172,13 +174,21 @@ export async function planRestore(
       partitions,
       truncations: partitions.map(({ truncation }) => truncation),
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
+      historyEnds: partitions.map(({ partition, logStartOffset, remote }) =>
+        historyEndOf({
+          logStartOffset,
+          sourceStart: remote.earliest,
+          point: limits.peerPoints.get(partition),
+          knownEnd: own?.topicId === topic.topicId ? own.historyEnds?.[partition] : undefined,
+        }),
+      ),
     }
     const [first, ...others] = partitions.filter(({ divergence }) => divergence !== undefined)
     const resumes = !first && !hasHangingTransaction
     // A recopy truncates nothing.
     const refusal = resumes && partitions.find(each => each.refusal)?.refusal
     if (refusal) throw refuse(refusal)
-    if (resumes) return { ...plan, warnings: [...warnings, ...coded('TRUNCATION', historyWarning(partitions))] }
+    if (resumes) return { ...plan, warnings }
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
     const configOf = (key: string) => context.topicConfigs.of(topic.topicId, key)?.value
@@ -234,18 +244,6 @@ async function compareByRecord(copies: BothCopies, limit: number, remote: Source
   if (copies.comparison === 'batch' && logEndOffset < limit)
     return { ...found, divergence: `${ends}, but the remote cluster has mirrored it up to offset ${limit}` }
   return found
-}
-
-function historyWarning(partitions: readonly ComparedPartition[]): string | undefined {
-  const longer = partitions.filter(
-    ({ logStartOffset, offset, remote }) => logStartOffset < Math.min(offset, remote.earliest),
-  )
-  if (longer.length === 0) return undefined
-  const ranges = longer.map(({ partition, remote }) => `partition ${partition} below offset ${remote.earliest}`)
-  return (
-    `Only this cluster has the records of ${listed(ranges)}. A mirror deletes them when it follows the log start ` +
-    'offset of its source, unless it has its own retention.'
-  )
 }
 
 /** The next read may succeed, so this error is retriable and does not cancel the restore. */

@@ -24,7 +24,9 @@ export function recordedEnds(
   { desired, destination }: Pick<OperationContext, 'desired' | 'destination'>,
   { linkId }: Pick<LinkRecord, 'linkId'>,
   of: { readonly topic: DestinationTopic; readonly sourceTopic: SourceTopic; readonly contents: StatusContents },
-): Record<'common' | 'ofPeer' | 'abortedFrom', ReadonlyMap<number, number>> {
+): Record<'common' | 'ofPeer' | 'abortedFrom', ReadonlyMap<number, number>> & {
+  readonly peerPoints: ReadonlyMap<number, StopPointStatus>
+} {
   const { topic, sourceTopic, contents } = of
   const { topicId } = sourceTopic
   const points = contents.stopPoints(topicId).filter(point => {
@@ -43,6 +45,7 @@ export function recordedEnds(
     common: endsOf([there, ...here], topic.partitions),
     ofPeer: endsOf([there], topic.partitions),
     abortedFrom: new Map(aborted),
+    peerPoints: new Map(points.map(point => [point.partition, point])),
   }
 }
 

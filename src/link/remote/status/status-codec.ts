@@ -96,6 +96,7 @@ const stopPointTable = message({
     sourceEpochs: array(struct({ epoch: int32(), firstOffset: long() })),
     ofSource: bool({ tag: 0 }),
     abortedFrom: optionalLong({ tag: 1 }),
+    logStartOffset: optionalLong({ tag: 2 }),
   },
 })
 
@@ -166,12 +167,13 @@ const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusC
     return { kind: 'reversal', key, record: { ...mirrorOf(key), ...reversalTable.decode(body, version) } }
   },
   [statusKinds.stopPoint]: (key, body) => {
-    const { abortedFrom, ...point } = stopPointTable.decode(body, version)
+    const { abortedFrom, logStartOffset, ...point } = stopPointTable.decode(body, version)
     const record = {
       ...mirrorOf(key),
       partition: key.partition,
       ...point,
       ...(abortedFrom !== undefined && { abortedFrom }),
+      ...(logStartOffset !== undefined && { logStartOffset }),
     }
     return { kind: 'stop-point', key, record }
   },

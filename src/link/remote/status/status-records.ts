@@ -90,6 +90,8 @@ export interface StopPointStatus {
   readonly sourceTopicId: Uuid
   /** The end offset of the mirrored records, before any marker that Lockstep appended. */
   readonly stopOffset: number
+  /** Where the mirror's records began when it stopped. Releases before 0.7.0 do not publish it. */
+  readonly logStartOffset?: number | undefined
   readonly lastSourceEpoch: number | undefined
   readonly timeMs: number
   /** Ascending; each range begins at `firstOffset` and ends where the next begins. */

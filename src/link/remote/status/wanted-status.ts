@@ -176,12 +176,12 @@ export class WantedStatus {
     }
     const { sourceClusterId, sourceTopicId, stopPoints } = record
     for (const stop of stopPoints) {
-      const { partition, stopOffset, lastSourceEpoch, timeMs, ofSource } = stop
+      const { partition, stopOffset, lastSourceEpoch, timeMs, ofSource, logStartOffset } = stop
       const sourceEpochs = this.#parts.desired.epochRanges(topicId, partition, sourceClusterId)
       const point = { ...of, partition, sourceClusterId, sourceTopicId, stopOffset, lastSourceEpoch, timeMs, ofSource }
       const abortedFrom = stop.abortedFrom ?? abortedFromWriters(stop)
       const key = stateKeyText(stopPointStatusKey(linkId, mirrorTopic, partition))
-      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs, abortedFrom }))
+      records.set(key, stopPointStatusRecord({ ...point, sourceEpochs, abortedFrom, logStartOffset }))
     }
     return records
   }

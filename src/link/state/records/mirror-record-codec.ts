@@ -60,6 +60,7 @@ const table = message({
         splitWriters: array(splitWriterFields, { tag: 1 }),
         hasUnknownWriters: bool({ tag: 2 }),
         abortedFrom: optionalLong({ tag: 3 }),
+        logStartOffset: optionalLong({ tag: 4 }),
       }),
     ),
     history: array(struct({ state: string(), event: string(), reason: string(), timeMs: long() })),
@@ -122,6 +123,7 @@ const table = message({
     ),
     failover: optional(failoverFields, { tag: 12 }),
     milestones: optional(milestoneFields, { tag: 13 }),
+    historyEnds: list(float64, { tag: 14 }),
   },
 })
 
@@ -163,6 +165,7 @@ export function decodeMirrorRecord(
     failover,
     stopResult,
     rebatchedEnds,
+    historyEnds,
     serial,
     cutEnding,
     ...value
@@ -188,8 +191,9 @@ export function decodeMirrorRecord(
       ...reversal,
       writers: known('state of writers', ['admitted', 'leaving', 'refused'], reversal.writers),
     },
-    stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, abortedFrom, ...point }) => ({
+    stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, abortedFrom, logStartOffset, ...point }) => ({
       ...point,
+      ...(logStartOffset !== undefined && { logStartOffset }),
       ...(abortedFrom !== undefined && { abortedFrom }),
       ...(splitWriters.length > 0 && { splitWriters }),
       ...(hasUnknownWriters && { hasUnknownWriters }),
@@ -204,6 +208,7 @@ export function decodeMirrorRecord(
     ...(stopResult && { stopResult }),
     ...(failoverReport && { failoverReport }),
     ...(rebatchedEnds.length > 0 && { rebatchedEnds }),
+    ...(historyEnds.length > 0 && { historyEnds }),
     ...(cutEnding && { cutEnding }),
     ...(copiedRetention && {
       copiedRetention: new Map(copiedRetention.configs.map(({ key, value }) => [key, value])),

@@ -23,6 +23,8 @@ export interface StopPointRecord {
   readonly partition: number
   /** The end offset of the mirrored records, before the markers of the handover. */
   readonly stopOffset: number
+  /** Where the mirror's records began. Absent for the source of a reverse, and if a release before 0.7.0 stopped it. */
+  readonly logStartOffset?: number | undefined
   readonly lastSourceEpoch: number | undefined
   readonly timeMs: number
   /** -1 = never fetched since the node started. */
@@ -221,6 +223,11 @@ export interface MirrorRecord {
    * records; index = partition.
    */
   readonly rebatchedEnds?: readonly number[]
+  /**
+   * Below these offsets, the topic has records from its time as the primary that its source never had; index =
+   * partition. Only retention deletes them, until the source's log start offset passes that offset (kept-history.ts).
+   */
+  readonly historyEnds?: readonly number[]
   /** Present from the acceptance of a failover until the stopped topic changes its state again. */
   readonly failover?: FailoverRecord
   /** Present from the handover until the stopped topic changes its state again. Releases before 0.6.0 store none. */

@@ -6,7 +6,7 @@
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { operatorAclsOf } from '../acls/fence-acls.ts'
-import { noteReversal, type ReversalParts, report, topicOf } from './reversal-parts.ts'
+import { noteReversal, type ReversalParts, report, startOffsetsFor, topicOf } from './reversal-parts.ts'
 
 /**
  * Resolves to the current record once writes are blocked and this node leads. Until then, it reports the progress and
@@ -36,7 +36,7 @@ export async function refuseWriters(
     const operatorAcls = operatorAclsOf(parts, record.mirrorTopic)
     // Partitions may have been added meanwhile.
     const count = destination.topicById(topicId)?.partitions ?? record.startOffsets.length
-    const startOffsets = Array.from({ length: count }, () => 0)
+    const startOffsets = startOffsetsFor(count, record.startOffsets)
     writers = 'leaving'
     const { reversal } = await changes.update(id, current => {
       if (current.reversal?.writers !== 'admitted' || current.reversal.givenUp !== undefined) return current

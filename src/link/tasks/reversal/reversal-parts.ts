@@ -82,6 +82,13 @@ export async function isTopicThere(
 /** A clause for use in messages. */
 export const ordinaryThere = 'its former mirror is a writable topic at the remote cluster'
 
+/**
+ * The start offsets of a topic that may have gained partitions. Those of an earlier time as a mirror stay, or the
+ * records that the operator has left out would count as missing.
+ */
+export const startOffsetsFor = (partitions: number, known: readonly number[] = []): number[] =>
+  Array.from({ length: partitions }, (_, partition) => known[partition] ?? 0)
+
 export const openLogs = (parts: Pick<EngineParts, 'destination'>, record: MirrorRecord): Promise<NodeLog[]> =>
   mapAll([...record.startOffsets.keys()], partition => parts.destination.openNodeLog(record.topicId, partition))
 

@@ -17,6 +17,7 @@ import { settleGroups } from '../groups/settle-groups.ts'
 import { beginSourceEpochs } from './begin-source-epochs.ts'
 import { closeSource } from './close-source.ts'
 import { keepAsStopped } from './keep-as-stopped.ts'
+import { historyEndOf, withHistoryEnds } from './kept-history.ts'
 import { endsAt, sealAgain } from './late-markers.ts'
 import { refuseWriters } from './refuse-writers.ts'
 import { finishGivingBack, giveBack } from './return-source.ts'
@@ -29,6 +30,7 @@ import {
   type ReversalParts,
   report,
   type SourceSideParts,
+  startOffsetsFor,
   topicOf,
 } from './reversal-parts.ts'
 
@@ -62,8 +64,7 @@ export async function followPeer(parts: ReversalParts, contents: StatusContents,
     ? ({ writers: 'admitted', plan: parts.admin().handOver.plan(topic.topicId) } as const)
     : {}
   const more = {
-    // Partitions may have been added since the topic was last a mirror.
-    startOffsets: Array.from({ length: topic.partitions }, () => 0),
+    startOffsets: startOffsetsFor(topic.partitions, isKnown ? own.startOffsets : undefined),
     sourceTopic: mirrorTopic,
     sourceTopicId,
     sourceClusterId: link.remoteClusterId ?? '',
@@ -184,7 +185,15 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   await adoption?.adopt({ topicId, endOffsets, sinceMs: reversal.sinceMs })
   // A transfer has ended with the takeover, in refuseWriters.
   if (!takeoverOf(parts).transfer) await takeoverOf(parts).takeOver(topicId)
-  await beginEpochs(parts, record, logs)
+  const sourceStarts = await beginEpochs(parts, record, logs)
+  const historyEnds = logs.map((log, partition) =>
+    historyEndOf({
+      logStartOffset: log.state().logStartOffset,
+      sourceStart: sourceStarts[partition] ?? 0,
+      point: points.find(point => point.partition === partition),
+      knownEnd: record.historyEnds?.[partition],
+    }),
+  )
   const groups = await parts.phase.once(settleGroups, parts, record)
   const { abortedTransactions, paused } = reversal
   const reason =
@@ -194,21 +203,24 @@ async function becomeMirror(parts: SourceSideParts, contents: StatusContents, fo
   await changes.transition(id, { event: 'caughtUp', reason, paused }, next => {
     if (next.reversal?.givenUp !== undefined)
       throw new Error(`the reverse is being cancelled: ${next.reversal.givenUp}`)
-    return { ...next, stopPoints: [], ...(isRebatched && { rebatchedEnds: endOffsets }) }
+    return { ...withHistoryEnds(next, historyEnds), stopPoints: [], ...(isRebatched && { rebatchedEnds: endOffsets }) }
   })
 }
 
+/** Resolves to the log start offsets of the new source. */
 async function beginEpochs(
   parts: SourceSideParts,
   record: MirrorRecord,
   logs: Awaited<ReturnType<typeof openLogs>>,
-): Promise<void> {
+): Promise<number[]> {
   const { source, phase } = parts
   const starts = await mapAll(logs, async (log, partition) => {
     const copies = { source, sourceTopic: record.mirrorTopic, partition, log }
     const { logEndOffset } = log.state()
-    return { partition, log, sourceEpoch: await sourceEpochBelow(copies, logEndOffset, await queryBounds(copies)) }
+    const bounds = await queryBounds(copies)
+    return { partition, log, bounds, sourceEpoch: await sourceEpochBelow(copies, logEndOffset, bounds) }
   })
   await phase.barrier()
   await mapAll(starts, start => beginSourceEpochs(parts, record, start))
+  return starts.map(({ bounds }) => bounds.earliest)
 }
