@@ -115,7 +115,7 @@ export class LinkRuntime {
       }),
     )
     this.#recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
-    this.activity = new SourceActivity(parts.clock)
+    this.activity = new SourceActivity(parts.clock, mirror => this.#directQuietMsOf(mirror))
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas({ ...this.#parts, sides: this.sides }, link.linkId, () => this.#configs)
@@ -134,6 +134,19 @@ export class LinkRuntime {
     if (!this.#parts.destination.leads(topicId, partition)) return this.#parts.nodes.reports.of(topicId, partition)
     const running = this.mirror(mirrorTopic)
     return running?.topicId === topicId ? running.metrics[partition] : undefined
+  }
+
+  /** Undefined unless the link forwards produce requests, and the leaders of all partitions know their traffic. */
+  #directQuietMsOf({ mirrorTopic, topicId, startOffsets }: MirrorRecord): number | undefined {
+    if (!forwardsProduce(this.#configs.overrides)) return undefined
+    const { destination, nodes, clock } = this.#parts
+    const times = startOffsets.map((_, partition) => {
+      const report = destination.leads(topicId, partition)
+        ? this.mirror(mirrorTopic)?.metrics[partition]?.progressAt(clock.monotonicMs())
+        : nodes.reports.of(topicId, partition)
+      return report?.traffic?.directQuietMs ?? undefined
+    })
+    return times.every(ms => ms !== undefined) ? Math.min(...times) : undefined
   }
 
   selectedTopics(...[mirrored, { source, signal, onListed }]: Parameters<SelectedTopics>): ReturnType<SelectedTopics> {

@@ -22,8 +22,6 @@ import { forwardingKeyOf } from '../../state/records/mirror-record.ts'
 import { transition } from '../../state/transition.ts'
 import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-check.ts'
 import { isPromoted } from '../../tasks/promotion/promotion-units.ts'
-import { RECENT_MS } from '../../tasks/topics/source-activity.ts'
-import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
 import { plannedMarkerWarnings } from '../stop/end-markers.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
@@ -191,17 +189,13 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     ]),
   )
   if (difference !== undefined) throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: difference })
-  // Forwarded producers need not stop, because the promote holds their requests.
-  if (hasOnlyForwardedWrites(produceTraffic(context, record), RECENT_MS)) return { ...check, lastWriteAgeMs: undefined }
   const withWrites = (warning: string, lastWriteAgeMs?: number) => ({
     ...check,
     lastWriteAgeMs,
     writeWarning: `${warning} ${STOP_PRODUCERS}`,
   })
   try {
-    const ageMs = await source.whileResponding(() =>
-      runtime.activity.lastWriteAgeMs(record, check.highWatermarks, source),
-    )
+    const ageMs = await source.whileResponding(() => runtime.activity.lastWriteAgeMs(record, source, check))
     if (ageMs === undefined) return { ...check, lastWriteAgeMs: undefined }
     const seconds = Math.max(1, Math.ceil(ageMs / 1000))
     return withWrites(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)

@@ -17,6 +17,7 @@ export interface MirrorCheck {
   readonly logs: readonly NodeLog[]
   /** At the source, by partition. */
   readonly highWatermarks: ReadonlyMap<number, number>
+  readonly hasOpenTransaction?: boolean
   /** What each partition waits for. An entry is undefined if it has caught up and no transaction is open. */
   readonly waiting: readonly (string | undefined)[]
   /** True if a partition waits for more than records. */
@@ -68,9 +69,10 @@ export async function checkMirror(
   const isBlocked =
     open.length > 0 || blockers.size > 0 || partitions.some(partition => hasUncheckedGaps(desired, record, partition))
   const missing = missingPartitions(record, topic?.partitions.length ?? 0)
-  if (missing === undefined) return { record, logs, highWatermarks, waiting, isBlocked, warnings }
+  const check = { record, logs, highWatermarks, hasOpenTransaction: open.length > 0, waiting, isBlocked, warnings }
+  if (missing === undefined) return check
   const omitted = coded('PARTITIONS_OMITTED', `The mirror must first create and fetch ${missing}.`)
-  return { record, logs, highWatermarks, waiting, isBlocked, missing, warnings: [...omitted, ...warnings] }
+  return { ...check, missing, warnings: [...omitted, ...warnings] }
 }
 
 /** Names the producer of each partition's oldest open transaction. This is best effort, and never fails the check. */
