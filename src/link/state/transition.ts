@@ -93,7 +93,7 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
   const { failover: _planned, stopResult: _found, failoverReport: _reported, ...withoutReport } = record
-  const { promoteHold: _ended, ...kept } = record.stopping ? record : withoutReport
+  const { promoteHold: _ended, acceptsSourceWrites: _spent, ...kept } = record.stopping ? record : withoutReport
   const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
   const { retryWindow: _closed, ...converted } = { ...kept, convertedMs: timeMs }
   const becomesMirror = isOrdinaryLog(record.state) && !isOrdinaryLog(state)

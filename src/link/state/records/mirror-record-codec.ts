@@ -124,6 +124,7 @@ const table = message({
     failover: optional(failoverFields, { tag: 12 }),
     milestones: optional(milestoneFields, { tag: 13 }),
     historyEnds: list(float64, { tag: 14 }),
+    acceptsSourceWrites: bool({ tag: 15 }),
   },
 })
 
@@ -157,6 +158,7 @@ export function decodeMirrorRecord(
     fence,
     operatorAcls,
     promoteHold,
+    acceptsSourceWrites,
     retryWindow,
     convertedMs,
     copiedRetention,
@@ -203,6 +205,7 @@ export function decodeMirrorRecord(
     ...(fence !== '' && { fence: known('write fence', ['changing', 'forwarding'], fence) }),
     ...(knownAcls.length > 0 && { operatorAcls: knownAcls }),
     ...(promoteHold && { promoteHold }),
+    ...(acceptsSourceWrites && { acceptsSourceWrites }),
     ...(retryWindow && { retryWindow }),
     ...(failover && { failover }),
     ...(stopResult && { stopResult }),

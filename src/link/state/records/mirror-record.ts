@@ -206,6 +206,8 @@ export interface MirrorRecord {
   readonly operatorAcls?: readonly FenceAcl[]
   /** Whether a pending promote holds forwarded requests. Absent until it first releases them, which means held. */
   readonly promoteHold?: { readonly isHeld: boolean; readonly sinceMs: number }
+  /** The request for the pending promote has accepted SOURCE_WRITES, so the promote waits for no producer. */
+  readonly acceptsSourceWrites?: true
   /**
    * Present while nodes lead partitions of the stopped topic, to recognize the retries of its forwarded producers.
    * `plan` is that of the handover.
