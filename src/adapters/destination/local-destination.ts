@@ -25,7 +25,6 @@ export interface LocalDestinationOptions extends ClusterDestinationOptions {
  * epochs.
  */
 export class LocalDestination extends ClusterDestination implements DestinationAdapter {
-  readonly isStandalone = true
   readonly #options: LocalDestinationOptions
 
   readonly handOver = producerHandOver({

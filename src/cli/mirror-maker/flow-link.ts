@@ -97,8 +97,6 @@ function taskOf(connector: Connector, report: Report, task: { name: string; key:
   return { isOn, configs, setting: enabled ?? interval }
 }
 
-const DEFAULT_REPLICATION_FACTOR = 2
-
 function creationConfigs(connector: Connector, report: Report): Configs {
   const refresh = taskOf(connector, report, {
     name: 'refresh.topics',
@@ -110,7 +108,8 @@ function creationConfigs(connector: Connector, report: Report): Configs {
   const factor = report.take(connector, 'replication.factor')
   if (factor && !/^(-1|\+?0*[1-9]\d{0,3})$/.test(factor.value))
     report.error(factor, `${factor.name} must be a whole number above 0, or -1.`)
-  const replicas = Number(factor?.value ?? DEFAULT_REPLICATION_FACTOR)
+  // MirrorMaker's default of 2 would make a mirror less durable than a source topic with three replicas.
+  const replicas = Number(factor?.value ?? -1)
   const reset = report.take(connector, 'source.consumer.auto.offset.reset', 'consumer.auto.offset.reset')
   if (reset && reset.value.toLowerCase() !== 'earliest')
     report.warn(

@@ -166,11 +166,11 @@ test('mirrors start at the earliest offset, because MirrorMaker applies auto.off
   match(warnings, /^4: Mirrors start at the earliest offset/m)
 })
 
-test("the replication factor is kept, and so is MirrorMaker's default of 2", () => {
+test('a replication factor is kept, and without one the mirrors follow their source topics', () => {
   const lines = ['', 'replication.factor=2', 'A->B.replication.factor=3', 'replication.factor=-1']
   deepEqual(
     lines.map(line => dedicated(line).configs['mirror.replication.factor']),
-    [2, 2, 3, undefined],
+    [undefined, 2, 3, undefined],
   )
   match(dedicated('replication.factor=0').errors, /^4: replication.factor must be a whole number/)
 })

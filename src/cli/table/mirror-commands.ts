@@ -92,7 +92,7 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
         text: 'name of the source topic, if the link has a prefix',
         completes: 'source-topics',
       },
-      { flags: '--replication-factor <n>', text: "replication factor (default: the cluster's default)" },
+      { flags: '--replication-factor <n>', text: "replication factor (default: at least the source topic's)" },
       config('overrides for topic configs that the link does not sync'),
       DRY_RUN,
     ],

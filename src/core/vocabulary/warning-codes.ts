@@ -327,6 +327,12 @@ const rows = {
     drill: 'FAILED',
     meaning: 'The mirror lacks records of its source, or has other partitions.',
   },
+  LESS_DURABLE: {
+    scope: 'request',
+    drill: 'WARNING',
+    meaning:
+      'A mirror has fewer replicas than its source topic, or a lower min.insync.replicas. It fails a cutover and a drill if the cluster allows more.',
+  },
   CLUSTERS_DIFFER: {
     scope: 'request',
     drill: 'WARNING',

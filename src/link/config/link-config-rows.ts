@@ -37,7 +37,7 @@ const factorRow = intRow({
   default: -1,
   min: -1,
   max: 32_767,
-  doc: "Replication factor of auto-created mirrors, and of others without one. -1 is the cluster's default. A standalone node ignores it.",
+  doc: "Replication factor of auto-created mirrors, and of others without one. -1 is that of the source topic, as far as the cluster allows, and at least the cluster's default. A standalone node ignores it.",
 })
 
 const generalRows = {
@@ -163,7 +163,7 @@ const syncRows = {
     ...factorRow,
     parse: (text: string): number => {
       const factor = factorRow.parse(text)
-      if (factor === 0) throw new ConfigValueError("must be at least 1, or -1 for the cluster's default")
+      if (factor === 0) throw new ConfigValueError('must be at least 1, or -1 to follow the source topic')
       return factor
     },
   },

@@ -27,6 +27,7 @@ import {
   type Throttle,
 } from '../ports/index.ts'
 import type { CrashingProcess } from './crashing-process.ts'
+import { FakeBrokers } from './fake-brokers.ts'
 import { FakeFence } from './fake-fence.ts'
 import { FakeGroupConfigs, type FakeGroups, readableGroups, writeOffsets } from './fake-groups.ts'
 import { FakeHolds, type Leads } from './fake-holds.ts'
@@ -34,6 +35,7 @@ import { FakeMirrorLog, FakePartition, ledByKafka } from './fake-mirror-log.ts'
 
 interface FakeTopic extends DestinationTopic {
   partitions: number
+  replicas?: number
   configs: ReadonlyMap<string, string>
   readonly logs: FakePartition[]
 }
@@ -45,8 +47,9 @@ export class FakeCluster {
   readonly holds = new FakeHolds(this.topics)
   /** Principals of which ACLs are neither created nor deleted, and of whom it was tried. */
   readonly refusedAcls = new Set<string>()
-  /** Names of topics that a policy forbids. */
+  readonly brokers = new FakeBrokers(this.topics)
   readonly requestedFactors = new Map<string, number>()
+  /** Names of topics that a policy forbids. */
   readonly refusedTopics = new Set<string>()
   /** While it is set, the mutation quota refuses every creation. */
   throttle: Throttle | undefined
@@ -238,7 +241,7 @@ export class FakeCluster {
       },
       leads,
       holdBack: this.holds.isSupported ? this.holds.start(process, leads) : undefined,
-      isStandalone: false,
+      replicaRules: this.brokers,
       refreshTopics: async () => {
         if (this.topicRefresh === 'works') this.unpolledTopics.clear()
         return this.topicRefresh !== 'fails'
@@ -384,6 +387,7 @@ export class FakeCluster {
     }
     const topic = await process.effect('create topic', () => {
       const added = this.addTopic(name, partitions, this.fence.configsOf(configs))
+      added.replicas = this.brokers.factorOf(request)
       if (request.fence === 'forwarding') this.fence.forward(added.topicId)
       return added
     })

@@ -31,6 +31,7 @@ import { fakeSurvey } from './fake-survey.ts'
 
 interface FakeSourceTopic {
   topicId: Uuid
+  replicas?: number
   readonly partitions: FakeSourcePartition[]
   readonly configs: Map<string, SourceTopicConfig>
 }
@@ -345,7 +346,7 @@ export class FakeSource implements SourceClusterFactory {
       if (!topic) return []
       const partitions = topic.partitions.map(({ leaderEpoch }, partition) => ({ partition, leader: 1, leaderEpoch }))
       const access = { mayWrite: !this.unwritable.has(name), ...(this.withoutRead.has(name) && { mayRead: false }) }
-      return [{ name, topicId: topic.topicId, internal: false, partitions, ...access }]
+      return [{ name, topicId: topic.topicId, internal: false, partitions, replicas: topic.replicas ?? 1, ...access }]
     })
   }
 

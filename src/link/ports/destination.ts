@@ -13,6 +13,7 @@ import type { Warning } from '../../core/vocabulary/warnings.ts'
 import type { AccessFacts } from './access-ports.ts'
 import type { AclBinding, AclRefusal, ClusterAcls } from './acl-ports.ts'
 import type { Appender } from './appender.ts'
+import type { ReplicaRules } from './durability.ts'
 import type { ExternalFence, FenceAcl, FenceAdmin, ReverseLimits, Takeover } from './fence-ports.ts'
 import type { DestinationGroups, GroupCommit, GroupOffset } from './group-ports.ts'
 import type { HandOver, HandOverPreviews } from './hand-over.ts'
@@ -147,8 +148,8 @@ export interface Destination {
   readonly holdBack?: HoldBack | undefined
   /** Absent if no leader that holds records back can be replaced. */
   readonly formerLeaders?: FormerLeaders | undefined
-  /** True if the cluster is one broker, and can never be more. */
-  readonly isStandalone: boolean
+  /** Absent if the cluster is one broker, and can never be more. */
+  readonly replicaRules?: ReplicaRules | undefined
   /** Present if the destination cannot leave an offset gap. */
   readonly fillers?: Fillers | undefined
   /**

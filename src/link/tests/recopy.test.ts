@@ -99,6 +99,18 @@ test('a diverged topic is refused without the option, without an export, and if 
   deepEqual([east.isWritable('orders'), east.end('orders'), idOf(fixture)], [true, 8, preview?.recopy?.topicId])
 })
 
+test('the new copy keeps the replicas of the replaced topic, although the new primary has only one', async t => {
+  const fixture = await failedOver(t)
+  const replaced = fixture.east.cluster.topicNamed('orders')
+  ok(replaced)
+  replaced.replicas = 3
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+  equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+  await fixture.pass(2000)
+  notEqual(idOf(fixture), replaced.topicId)
+  equal(fixture.east.cluster.topicNamed('orders')?.replicas, 3)
+})
+
 test('history that the new primary lacks must be exported too', async t => {
   const fixture = await failedOver(t)
   const log = fixture.west.cluster.topicNamed('orders')?.logs[0]

@@ -22,12 +22,9 @@ export const FAILBACK_DIRECTORY = 'failback'
 const PORTS_PER_NODE = 100
 
 /** Resolves to a sentence instead if no node can run at the source. */
-export async function planFailback(
-  plan: CheckedPlan,
-  replicationFactor: number | undefined,
-): Promise<Failback | string> {
+export async function planFailback(plan: CheckedPlan): Promise<Failback | string> {
   try {
-    const draft = await swapped(plan, replicationFactor)
+    const draft = await swapped(plan)
     const check = await checkFiles(draft)
     if (check.problems.length > 0)
       return `Checked as a destination, the source has problems. ${check.problems.join(' ')}`
@@ -42,7 +39,7 @@ export async function planFailback(
 }
 
 /** The plan whose destination is the source, and whose source has the mirrors. */
-async function swapped(plan: PlanDraft, replicationFactor: number | undefined): Promise<PlanDraft> {
+async function swapped(plan: PlanDraft): Promise<PlanDraft> {
   const { request, source, destination } = plan
   const standby: SourceScan = { ...source, ...(destination ?? standaloneFacts(plan)) }
   const directory = join(request.directory, FAILBACK_DIRECTORY)
@@ -65,7 +62,6 @@ async function swapped(plan: PlanDraft, replicationFactor: number | undefined): 
     destination: source,
     choice: { mode: 'client', reason: 'It adds no broker to the source.' },
     nodes,
-    replicationFactor,
     // A synced ACL could be the first one of a resource, and lock out the clients of a source that needs none.
     syncsAcls: plan.syncsAcls && !(plan.sourceAllowsEveryone ?? !isClosed(source, ofNodes)) && !source.lacksAclChanges,
     grants: { source: ofLink, destination: [...withCanaryGrant(ofNodes), ...ofTransactions] },

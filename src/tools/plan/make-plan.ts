@@ -1,10 +1,7 @@
 /** Reads both clusters and decides on a plan whose files pass their checks. It changes neither cluster. */
 
 import { hostname } from 'node:os'
-import { countKafkaBrokers } from '../../adapters/destination/client/members/kafka-brokers.ts'
-import { systemClock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
-import { silentLogger } from '../../core/logger.ts'
 import { finding, worstFirst } from '../../core/vocabulary/findings.ts'
 import { applicationsOf } from './applications.ts'
 import { checkFiles } from './checks/check-files.ts'
@@ -18,7 +15,7 @@ import { chooseNodeIds, joinedNodes } from './node-ids.ts'
 import type { Plan, PlanDraft } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
 import type { NodeAddress, PlanRequest } from './plan-request.ts'
-import { type ClusterScan, hasHadNodes, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
+import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
 import { deniesAnyTopic, destinationGrants, hidesTopic, sourceGrants, withCanaryGrant } from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
@@ -50,7 +47,6 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
     destination,
     place: await openPlace(request.directory),
     applications: applicationsOf(source),
-    replicationFactor: destination && (await replicationFactorOf(source, destination)),
     ...(await accessOf(request, source, destination)),
   }
   progress('Checking the files')
@@ -61,7 +57,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
   const findings = planFindings(checked)
   if (request.purpose === 'migration') return { ...checked, findings, failback: undefined }
   progress('Checking the way back')
-  const failback = await planFailback(checked, await replicationFactorOf(source, source))
+  const failback = await planFailback(checked)
   if (typeof failback !== 'string')
     return {
       ...checked,
@@ -151,16 +147,4 @@ function ownHost({ mode }: ModeChoice, destination: ClusterScan | undefined): st
   const host = destination?.brokers[0]?.host ?? ''
   if (mode === 'client') return '127.0.0.1'
   return /^(localhost|127\.[\d.]+|::1)$/.test(host) ? host : hostname()
-}
-
-async function replicationFactorOf({ selected }: SourceScan, destination: ClusterScan): Promise<number | undefined> {
-  const { access, brokers, brokerConfig } = destination
-  const wanted = selected.reduce((most, topic) => Math.max(most, topic.replicationFactor), 0)
-  const environment = { client: access.cluster.kafka, clock: systemClock, random: Math.random, logger: silentLogger }
-  const factor = Math.min(
-    wanted,
-    hasHadNodes(destination, 'joined') ? await countKafkaBrokers(environment) : brokers.length,
-  )
-  // A service that hides its default may refuse a factor below 3.
-  return factor > Number(brokerConfig?.get('default.replication.factor')?.value ?? 2) ? factor : undefined
 }

@@ -17,7 +17,6 @@ import { freeIdBlock, usedIds } from './scan/used-ids.ts'
 const topic = (more: Partial<TopicInventory> = {}): TopicInventory => ({
   name: 'orders',
   partitions: 1,
-  replicationFactor: 3,
   bytes: 1e9,
   recordsPerSecond: 0,
   bytesPerSecond: 0,

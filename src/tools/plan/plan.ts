@@ -33,8 +33,6 @@ export interface PlanDraft extends NodeIds {
   /** Undefined if it is unknown. */
   readonly sourceAllowsEveryone: boolean | undefined
   readonly destinationAllowsEveryone: boolean | undefined
-  /** Undefined if the destination's default suffices. */
-  readonly replicationFactor: number | undefined
 }
 
 /** The result of the checks of `lockstep server --check` and of the chart's schema. */

@@ -6,6 +6,9 @@
  * entry, or a tombstone withdraws it. An entry without either is settled by a search for the batch.
  */
 
+import { isConfigRefusal } from '../../adapters/destination/accepted-configs.ts'
+import { countKafkaBrokers } from '../../adapters/destination/client/members/kafka-brokers.ts'
+import { systemClock } from '../../core/async/clock.ts'
 import { randomUuid } from '../../core/uuid.ts'
 import { createTopics } from '../../kafka/client/topic-requests.ts'
 import type { Producer } from '../../kafka/client/transaction-requests.ts'
@@ -49,16 +52,29 @@ export interface Entry extends SentBatch {
   state: 'sent' | 'written' | 'absent' | 'uncertain'
 }
 
+const REPLICAS = 3
+
+/** Without the journal, a second run would write every record again. The brokers' default may be one replica. */
 export async function createJournal(cluster: HostCluster): Promise<void> {
-  const topic = {
-    name: JOURNAL.topic,
-    partitions: 1,
-    replicationFactor: -1,
-    configs: [['cleanup.policy', 'compact']],
-  } as const
-  for (const result of await cluster.send('any', to => createTopics(to, [topic], { validateOnly: false })))
-    if (result.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
-      checkResult(result, `create the topic ${JOURNAL.topic}, which needs one partition and cleanup.policy=compact`)
+  const create = async (replicationFactor: number, ...more: [string, string][]) => {
+    const configs = new Map([['cleanup.policy', 'compact'], ...more])
+    const topics = [{ name: JOURNAL.topic, partitions: 1, replicationFactor, configs }]
+    const results = await cluster.send('any', to => createTopics(to, topics, { validateOnly: false }))
+    return results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
+  }
+  const replicas = Math.min(REPLICAS, await countKafkaBrokers({ client: cluster.kafka, clock: systemClock }))
+  const attempts = [
+    ...(replicas === REPLICAS ? [() => create(replicas, ['min.insync.replicas', '2'])] : []),
+    ...(replicas > 1 ? [() => create(replicas)] : []),
+    () => create(-1),
+  ]
+  for (const attempt of attempts) {
+    const failure = await attempt()
+    if (!failure) return
+    const isRefused = isConfigRefusal(failure.errorCode) || failure.errorCode === ErrorCode.INVALID_REPLICATION_FACTOR
+    if (!isRefused || attempt === attempts.at(-1))
+      checkResult(failure, `create the topic ${JOURNAL.topic}, which needs one partition and cleanup.policy=compact`)
+  }
 }
 
 export class Journal {

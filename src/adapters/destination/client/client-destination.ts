@@ -44,6 +44,7 @@ import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
 import { SearchWatch } from './preview/search-watch.ts'
 import { sampleSource } from './preview/source-sample.ts'
+import { clientReplicaRules } from './replica-rules.ts'
 import { type ClientHandOverOptions, clientHandOver } from './stop/client-hand-over.ts'
 import { FinishCalls, type FinishCallsOptions } from './stop/finish-calls.ts'
 import { retentionRisks } from './stop/retention-risk.ts'
@@ -241,7 +242,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
       ]
     },
     previewMirror: mirror => previewMirror(parts, mirror),
-    isStandalone: false,
+    replicaRules: clientReplicaRules(options, cache.topics),
     fillers: {
       needConsent: !options.appender.fillPolicy.acceptsFillers,
       async accept(topicId) {

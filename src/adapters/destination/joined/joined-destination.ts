@@ -9,6 +9,7 @@ import { isJavaBroker, isLockstepNode, lockstepNode } from '../../../broker/meta
 import type { TopicImage } from '../../../broker/metadata/metadata-image.ts'
 import { topicByName } from '../../../broker/metadata/metadata-image.ts'
 import {
+  assignableJavaBrokers,
   firstPlaces,
   type MirrorPlacementWanted,
   type Placement,
@@ -16,7 +17,7 @@ import {
   placeMirror,
 } from '../../../broker/metadata/placement/mirror-placement.ts'
 import { reassignmentGoal } from '../../../broker/metadata/placement/reassignment.ts'
-import { lockstepReplicas } from '../../../broker/metadata/placement/usable-brokers.ts'
+import { javaReplicas, lockstepReplicas } from '../../../broker/metadata/placement/usable-brokers.ts'
 import { Batcher } from '../../../core/async/batcher.ts'
 import type { Random } from '../../../core/async/random.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -33,6 +34,7 @@ import type {
   DestinationAdapter,
   GroupCommit,
   GroupOffset,
+  ReplicaRules,
   Takeover,
 } from '../../../link/ports/index.ts'
 import { explainFenceRefusal } from '../accepted-configs.ts'
@@ -43,6 +45,7 @@ import type { GroupRequests } from '../groups/group-requests.ts'
 import type { LogReclaim } from '../mirror-log.ts'
 import { producerHandOver } from '../producer-hand-over.ts'
 import type { KafkaLog, LockstepLog } from '../producer-logs.ts'
+import { replicationVerdicts } from '../replication-verdicts.ts'
 import { smallValidations } from '../small-validations.ts'
 import { isTakenAway } from './hand-over-plan.ts'
 import type { JoinedFence } from './joined-fence.ts'
@@ -70,7 +73,17 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
 }
 
 export class JoinedDestination extends ClusterDestination implements DestinationAdapter {
-  readonly isStandalone = false
+  readonly replicaRules: ReplicaRules = {
+    replicasOf: topicId => {
+      const { image } = this.#options.controller
+      const counts = image.topics.get(topicId)?.partitions.map(({ replicas }) => javaReplicas(image, replicas).length)
+      return counts?.reduce((fewest, count) => Math.min(fewest, count))
+    },
+    validate: replicationVerdicts({
+      validate: topic => this.validateTopic({ ...topic, assignments: new Map() }),
+      needsJoinedNodes: async factor => factor > assignableJavaBrokers(this.#options.controller.image).length,
+    }),
+  }
   readonly fence: JoinedFence
   readonly handOver: DestinationAdapter['handOver']
   readonly takeover: Takeover

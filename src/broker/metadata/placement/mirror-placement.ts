@@ -76,7 +76,7 @@ export function placeGrowth(
   return { ok: true, assignments }
 }
 
-const assignableJavaBrokers = (image: MetadataImage): BrokerImage[] =>
+export const assignableJavaBrokers = (image: MetadataImage): BrokerImage[] =>
   javaBrokers(image).filter(broker => !isCordoned(broker))
 
 /** Like Kafka's own placer, this uses brokers that are down only if too few are running, and needs one that runs. */

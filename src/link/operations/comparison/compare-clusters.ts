@@ -13,6 +13,7 @@ import { finding, worstFirst } from '../../../core/vocabulary/findings.ts'
 import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
+import { compareDurability } from '../../comparison/compare-durability.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
@@ -64,6 +65,16 @@ export async function recordFindings(
     ...connectStatusFindings(mirrors),
     ...(cause === undefined ? [] : [notCompared(listed([...unread.keys()]), 'The records', cause)]),
   ]
+}
+
+/** Rejects if a cluster cannot be read. */
+export async function durabilityFindings(
+  context: ComparisonContext,
+  { linkId, mirrors, signal }: Compared,
+): Promise<Finding[]> {
+  const { runtime, source } = requireRunning(context, linkId)
+  const parts = { source, destination: context.destination, configs: runtime.configs, signal }
+  return await compareDurability(parts, mirrors.filter(hasRemotePrimary))
 }
 
 /** Connect ignores a status of an earlier generation of its group, and the generations begin again on another cluster. */
@@ -153,6 +164,7 @@ export async function compareClusters(
     return source.whileResponding(() =>
       Promise.all([
         recordFindings(context, compared),
+        durabilityFindings(context, compared).catch(error => [notCompared('source', 'The replicas', error)]),
         isStandby ? connectionFindings(source, signal) : [],
         readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
         accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(

@@ -14,13 +14,19 @@ import { distinct } from '../../../core/vocabulary/warnings.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckName } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
+import { MIN_ISR } from '../../comparison/durability.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { affectsAnyMirror, errorsNaming } from '../../tasks/affected-mirrors.ts'
 import { readGroups } from '../../tasks/groups/source-groups.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
-import { type ComparisonContext, groupFindings, recordFindings } from '../comparison/compare-clusters.ts'
+import {
+  type ComparisonContext,
+  durabilityFindings,
+  groupFindings,
+  recordFindings,
+} from '../comparison/compare-clusters.ts'
 import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
@@ -117,7 +123,9 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       (await Promise.all([checkTransactions(link, limits.timeoutMs), checkTransactionalIds(link)])).flat(),
     ),
     run('configs', 'FAILED', async () => [
-      ...(await Promise.all([checkReleases(link), checkConfigs(link)])).flat(),
+      ...(
+        await Promise.all([checkReleases(link), checkConfigs(link), durabilityFindings(link.comparison, link)])
+      ).flat(),
       ...checkRetention(await preview.catch(() => [])),
     ]),
     run('acls', 'WARNING', async () => (await access).acls),
@@ -378,8 +386,10 @@ async function checkConfigs(link: CheckedLink): Promise<Finding[]> {
       const here = link.topicConfigs.of(topicId, key)
       const isOverride = configs.get(key)?.overridden === true
       if (here ? here.value === value : !isOverride) return []
+      // The comparison of durability reports a lower value.
+      if (key === MIN_ISR && Number(here?.value) < Number(value)) return []
       const text = `${key} is ${value} at the source and ${here?.value ?? 'not set'} at the destination.`
-      return finding(isOverride || key === 'min.insync.replicas' ? 'WARNING' : 'INFO', mirrorTopic, text)
+      return finding(isOverride || key === MIN_ISR ? 'WARNING' : 'INFO', mirrorTopic, text)
     })
   })
   return [...Map.groupBy(differences, ({ message }) => message)].map(([message, same]) =>

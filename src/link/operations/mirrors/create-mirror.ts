@@ -346,8 +346,7 @@ export async function createDiscoveredMirror(
       origins,
     })
     if (signal.aborted || ownMirror(context, linkId, mirrorTopic) || autoCreateConditions(facts).some(isBlocker)) return
-    const request = { replicationFactor: undefined, configs: new Map(), discovered }
-    const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, request)
+    const plan = await planDiscovered(context, { link, configs, source, mirrorTopic, signal }, discovered)
     // Auto-create retries a refused topic. Without validation, each attempt would write an intent and withdraw it.
     // The first attempt is not validated, because the destination charges that to its mutation quota too.
     if (runtime.autoCreation.attempts.has(name)) await validateCreation(context, plan.creation)

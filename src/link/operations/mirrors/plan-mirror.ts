@@ -18,6 +18,7 @@ import { existsAtSource, mayBeMirrored, requireMet } from '../../remote/topics/t
 import { type OperationContext, querySource } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
+import { type PlannedReplication, planReplication } from './plan-replication.ts'
 
 type Context = Pick<OperationContext, 'destination' | 'clock'>
 
@@ -63,7 +64,7 @@ export async function planMirror(
   const { link, configs, source, status } = subject
   for (const key of copiedTopicConfigs(configs))
     if (request.configs.has(key)) throw linkError('TOPIC_CONFIG_SYNCED', { key, link: link.name })
-  return await querySource(link.name, source, async () => {
+  const discovered = await querySource(link.name, source, async () => {
     const { clusterId } = await source.describeCluster()
     if (clusterId !== link.remoteClusterId)
       throw new SourceError(
@@ -73,17 +74,28 @@ export async function planMirror(
     const topic = await readSourceTopic(source, request.sourceTopicName, link)
     const view = await status.newest()
     const described = (await source.describeTopicConfigs([topic.name])).get(topic.name) ?? new Map()
-    return await planDiscovered(context, subject, { ...request, discovered: { clusterId, topic, view, described } })
+    return { clusterId, topic, view, described }
   })
+  // A slow controller of this cluster must not look like a source that does not respond.
+  const replication = await planReplication(context.destination, subject, request, discovered)
+  return await querySource(link.name, source, () => planCopy(context, subject, { ...replication, discovered }))
 }
 
-/** Plans from metadata that was already read, and requests only the offsets. Throws SourceError or MIRROR_LOOP. */
+/** Plans from the source's metadata that was already read. Throws SourceError, MIRROR_LOOP or TOPIC_CREATION_FAILED. */
 export async function planDiscovered(
   context: Context,
   subject: PlanSubject,
-  request: Pick<CreateMirrorRequest, 'replicationFactor' | 'configs'> & {
-    readonly discovered: Omit<DiscoveredTopic, 'shared'>
-  },
+  discovered: Omit<DiscoveredTopic, 'shared'>,
+): Promise<MirrorPlan> {
+  const request = { replicationFactor: undefined, configs: new Map() }
+  const replication = await planReplication(context.destination, subject, request, discovered)
+  return await planCopy(context, subject, { ...replication, discovered })
+}
+
+async function planCopy(
+  context: Context,
+  subject: PlanSubject,
+  request: PlannedReplication & { readonly discovered: Omit<DiscoveredTopic, 'shared'> },
 ): Promise<MirrorPlan> {
   const { link, configs, mirrorTopic } = subject
   const { topic, view, clusterId: sourceClusterId } = request.discovered
@@ -109,9 +121,7 @@ export async function planDiscovered(
       sourceTopicId: topic.topicId,
       sourceClusterId,
       sinceMs: context.clock.nowMs(),
-      replicationFactor:
-        request.replicationFactor ??
-        (context.destination.isStandalone ? -1 : configs.must('mirror.replication.factor')),
+      replicationFactor: request.replicationFactor,
       configs: new Map([...copied.overrides, ...request.configs]),
       startOffsets: await readStartOffsets(subject, topic),
       isAutomatic: false,

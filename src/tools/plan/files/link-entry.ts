@@ -7,7 +7,7 @@ const TOPIC_FILTERS = 'auto.create.mirror.topics.filters'
 
 /** `half` names the cluster of the first direction that has this half of a bidirectional link. */
 export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>, half?: Side): object {
-  const { request, source, applications, replicationFactor } = plan
+  const { request, source, applications } = plan
   const configs = new Map([
     ['bootstrap.servers', source.access.bootstrapServers],
     ...security,
@@ -23,7 +23,6 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
   if (half) configs.set('link.mode', 'BIDIRECTIONAL')
   if (plan.syncsAcls)
     configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)
-  if (replicationFactor !== undefined) configs.set('mirror.replication.factor', String(replicationFactor))
   if (request.purpose === 'disaster-recovery') {
     configs.set('recovery.point.objective.ms', '300000')
     if (applications.connectOffsets.length > 0)

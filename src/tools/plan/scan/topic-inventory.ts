@@ -13,7 +13,6 @@ import { type ClusterScan, type DescribedTopic, orUnknown } from './cluster-scan
 export interface TopicInventory {
   readonly name: string
   readonly partitions: number
-  readonly replicationFactor: number
   /** Of each partition's largest replica, without tiered storage. */
   readonly bytes: number | undefined
   readonly recordsPerSecond: number | undefined
@@ -38,7 +37,6 @@ export interface TopicInventory {
 export const HIDDEN_TOPIC: TopicInventory = {
   name: '',
   partitions: 0,
-  replicationFactor: 0,
   bytes: undefined,
   recordsPerSecond: undefined,
   bytesPerSecond: undefined,
@@ -133,7 +131,6 @@ export async function inventoryOf(
     return {
       name,
       partitions: partitions.length,
-      replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
       bytes: total(last.sizes[index] ?? []),
       recordsPerSecond: total(growth('ends')),
       bytesPerSecond: total(growth('sizes')),

@@ -16,7 +16,7 @@ import { awaitController, changeTopics } from './controller-requests.ts'
 
 export type TopicRequest = Parameters<DestinationAdmin['createTopic']>[0]
 export type ConfigChanges = ReadonlyMap<string, string | null>
-type NamedResult = ApiError & { readonly name: string }
+type NamedResult = ApiError & { readonly name: string; readonly replicationFactor?: number }
 
 const keyOf = ({ name }: { readonly name: string }): string => name
 

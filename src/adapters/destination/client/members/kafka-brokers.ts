@@ -8,7 +8,10 @@ import type { Environment } from './environment.ts'
 const TIMEOUT_MS = 5000
 
 /** A broker counts unless it reveals that it is a node. A standalone node is the one broker of its cluster. */
-export async function countKafkaBrokers({ client: { pool }, clock }: Environment): Promise<number> {
+export async function countKafkaBrokers({
+  client: { pool },
+  clock,
+}: Pick<Environment, 'client' | 'clock'>): Promise<number> {
   if (pool.brokers.length <= 1) return 1
   const restUrlOf = (broker: SourceBroker): Promise<URL | undefined> =>
     withDeadline(clock, TIMEOUT_MS, async signal => restUrlOfBroker(await pool.sharedTo(broker.id, signal), broker))

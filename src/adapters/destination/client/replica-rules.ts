@@ -1,0 +1,31 @@
+/** The replicas of the destination's topics, as a client sees them. */
+
+import { Batcher } from '../../../core/async/batcher.ts'
+import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import type { ReplicaRules } from '../../../link/ports/index.ts'
+import { replicationVerdicts } from '../replication-verdicts.ts'
+import { topicCreations } from './cache/admin-requests.ts'
+import type { TopicCache } from './cache/topic-cache.ts'
+import type { Environment } from './members/environment.ts'
+import { countKafkaBrokers } from './members/kafka-brokers.ts'
+
+export function clientReplicaRules(
+  environment: Pick<Environment, 'clock'> & { readonly client: KafkaClient },
+  topics: Pick<TopicCache, 'byId'>,
+): ReplicaRules {
+  const { client } = environment
+  // Metadata omits stopped brokers, on which the controller still places replicas. Their count is therefore no limit,
+  // unless the cluster has joined nodes.
+  const limits = new Batcher<void, number>(async calls => {
+    const listed = client.pool.brokers.length
+    const brokers = await countKafkaBrokers(environment)
+    return calls.map(() => (brokers < listed ? brokers : Number.POSITIVE_INFINITY))
+  })
+  return {
+    replicasOf: topicId => topics.byId(topicId)?.replicas,
+    validate: replicationVerdicts({
+      validate: topicCreations(client, true),
+      needsJoinedNodes: async factor => factor > (await limits.call()),
+    }),
+  }
+}
