@@ -271,7 +271,7 @@ describe('requests of another administrator', { skip, concurrency: true }, () =>
   test('client: a reassignment and elections are harmless, and a foreign abort marker fails the mirror', async () => {
     const site = siteOf('client')
     await survivesReplicaRequests(site, 'moved-client')
-    match(await site.hasHealth('moved-client', ['MIRROR_FAILED']), /Kafka cannot undo an append.*delete all records/)
+    match(await site.hasHealth('moved-client', ['MIRROR_FAILED']), /Kafka cannot undo an append.*--recopy --export-dir/)
     await site.here.deleteRecords('moved-client', { 0: -1 })
     await site.there.produce('moved-client', { generate: { count: 5 } })
     await site.link.must('resume', ['moved-client'])

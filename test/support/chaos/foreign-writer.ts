@@ -1,4 +1,4 @@
-/** A super user that writes to one mirror, and the operator who then follows the remedy in the mirror's status. */
+/** A super user that writes to one mirror, and the operator who then discards its record. */
 import { match, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import type { MirrorLink } from '../scenarios/mirror-link.ts'
@@ -40,7 +40,7 @@ export class ForeignWriter {
       const mirror = await this.#link().describe(SACRIFICED)
       strictEqual(mirror.mirror_status, 'FAILED', JSON.stringify(mirror))
       const reasons = [mirror, ...mirror.mirror_lags].map(({ reason }) => reason).join('\n')
-      match(reasons, /offsets? \d+.*delete the mirror topic and mirror it again, or delete all records/)
+      match(reasons, /offsets? \d+.*To export them and mirror the topic again/)
     }, WAIT)
     if (remedy === 'mirror again') {
       // This keeps the new copy short in a long run, and gives every partition a start offset to fill.

@@ -13,7 +13,7 @@ export interface CommonRecords {
 
 /**
  * The offsets that are compared first. A log that goes on beyond the recorded end has seen a failover, and may have lost
- * and rewritten its last records in the same incident.
+ * and rewritten its last records in the same incident. A foreign record can be followed by many misplaced ones.
  */
 const FIRST_WINDOW = { equalEnds: 32, diverged: 10_000 }
 
@@ -25,12 +25,13 @@ export async function findCommonRecords(
   copies: BothCopies,
   limit: number,
   { earliest, latest }: SourceBounds,
+  { isDamaged = false } = {},
 ): Promise<CommonRecords> {
   const { logStartOffset, logEndOffset } = copies.log.state()
   const to = Math.min(limit, logEndOffset, latest)
   const floor = Math.max(logStartOffset, earliest)
   if (floor >= to) return { offset: to, isProved: to <= logStartOffset }
-  for (let back = FIRST_WINDOW[to === logEndOffset ? 'equalEnds' : 'diverged']; ; back *= 2) {
+  for (let back = FIRST_WINDOW[to === logEndOffset && !isDamaged ? 'equalEnds' : 'diverged']; ; back *= 2) {
     const from = Math.max(floor, to - back)
     const { difference, equal } = await compareCommitted(copies, { from, to, latest })
     if (equal > 0) return { offset: difference?.offset ?? to, isProved: true }

@@ -27,6 +27,7 @@ import {
 } from './mirror-request.ts'
 import { pauseMirror, previewPause } from './pause-mirror.ts'
 import { assertAllPromotable, previewPromote, promoteMirror } from './promote-mirror.ts'
+import { hasDamage, previewDamaged, recopyDamaged } from './recopy-damaged.ts'
 import { recordReplacement } from './replace-topic.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
@@ -180,8 +181,10 @@ const actions: Record<Action, ActionWork> = {
   },
   'truncate-and-restore': {
     run: (context, id, plan) =>
-      restoreMirror(context, id, { ...plan, replace: found => recordReplacement(context, id, found) }),
-    preview: previewRestore,
+      hasDamage(context, id)
+        ? recopyDamaged(context, id, plan)
+        : restoreMirror(context, id, { ...plan, replace: found => recordReplacement(context, id, found) }),
+    preview: (context, id, plan) => (hasDamage(context, id) ? previewDamaged : previewRestore)(context, id, plan),
     prepare: async ({ destination }, link, { recopy }) => {
       // The operator may just have blocked the producers. If the ACLs cannot be read, each topic reports that.
       await destination.refreshAcls().catch(() => {})

@@ -12,6 +12,7 @@ import { linkQueue, type OperationContext, requireRunning } from '../../runtime/
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
+import { isDamaged } from '../../state/records/mirror-phase.ts'
 import { mirrorCreationStateRecord } from '../../state/records/record-codec.ts'
 import type { RestorePlan } from '../restore/plan-restore.ts'
 import { planMirror } from './plan-mirror.ts'
@@ -25,7 +26,11 @@ type Context = Pick<
 const isThrottle = (key: string): boolean => key.endsWith('.throttled.replicas')
 
 /** Resolves when the intent is durable. The reconciler then deletes the topic and creates the mirror. */
-export async function recordReplacement(context: Context, id: MirrorId, plan: RestorePlan): Promise<void> {
+export async function recordReplacement(
+  context: Context,
+  id: MirrorId,
+  plan: Pick<RestorePlan, 'topic' | 'sourceTopic' | 'partitions'>,
+): Promise<void> {
   const { desired, changes, operations, topicConfigs } = context
   const { linkId, mirrorTopic } = id
   const { topicId } = plan.topic
@@ -39,7 +44,12 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
     const { overridden, value = null } = topicConfigs.of(topicId, key) ?? {}
     if (overridden && value !== null && !synced.has(key) && !isThrottle(key)) configs.set(key, value)
   }
-  const request = { sourceTopicName: mirrorTopic, mirrorTopicName: undefined, replicationFactor: undefined, configs }
+  const request = {
+    sourceTopicName: plan.sourceTopic.name,
+    mirrorTopicName: undefined,
+    replicationFactor: undefined,
+    configs,
+  }
   const { creation } = await planMirror(
     context,
     { link, configs: runtime.configs, source, status, mirrorTopic },
@@ -56,9 +66,11 @@ export async function recordReplacement(context: Context, id: MirrorId, plan: Re
     replaces: { topicId, endOffsets: plan.partitions.map(({ endOffset }) => endOffset) },
   }
   const isWanted = (): boolean => {
-    const { state, restore, reversal } = changes.current({ ...id, topicId })
+    const record = changes.current({ ...id, topicId })
+    const { state, restore, reversal } = record
     const isCancelled = (restore?.givenUp ?? reversal?.givenUp) !== undefined
-    return state === 'PENDING_SETUP_FOR_RESTORE' && !isCancelled && desired.link(linkId)?.deletingSinceMs === undefined
+    const isFenced = state === 'PENDING_SETUP_FOR_RESTORE' || isDamaged(record)
+    return isFenced && !isCancelled && desired.link(linkId)?.deletingSinceMs === undefined
   }
   const isRecorded = await operations.runShared(linkQueue(linkId), () =>
     changes.accept(id, mirrorCreationStateRecord(intent), isWanted),

@@ -19,7 +19,7 @@ import {
   requireRunning,
 } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
-import { isFollowing } from '../../state/records/mirror-phase.ts'
+import { damagedPartitions, isFollowing } from '../../state/records/mirror-phase.ts'
 import { disturbedPartitions, type MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ActionResult, mirrorPositions } from '../stop/mirror-positions.ts'
 import { acceptLogStarts } from './accept-log-starts.ts'
@@ -78,10 +78,10 @@ async function acceptDeletions(context: Context, record: MirrorRecord, options: 
     await acceptLogStarts(context, record, { reason: 'the operator accepted the missing records' })
     return context.runtime(record.linkId)?.task('RecordComparison')?.start()
   }
-  // The remedy for a foreign write is to empty the partition and resume, which accepts that deletion too.
+  // An operator who has emptied a partition after a foreign write accepts that deletion with the resume.
   await acceptLogStarts(context, record, {
     reason: 'resumed without the records of a partition that had a foreign write',
-    partitions: record.failures.flatMap(({ error, partition }) => (error === 'FOREIGN_WRITE' ? partition : [])),
+    partitions: damagedPartitions(record),
     applies: ({ logStartOffset, logEndOffset }) => logStartOffset === logEndOffset,
   })
 }

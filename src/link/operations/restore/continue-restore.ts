@@ -65,7 +65,11 @@ export interface Recopier extends RecopyConsent {
 }
 
 /** Throws unless the plan needs no new copy, or the operator has asked for one. A dry run needs no export. */
-export function assertConsent({ topic, recopy }: RestorePlan, consent: RecopyConsent, { isDryRun = false } = {}): void {
+export function assertConsent(
+  { topic, recopy }: Pick<RestorePlan, 'topic' | 'recopy'>,
+  consent: RecopyConsent,
+  { isDryRun = false } = {},
+): void {
   if (!recopy) return
   if (!consent.recopy) throw linkError('MIRROR_NEEDS_RECOPY', { topic: topic.name, reason: recopy.reason })
   const reason = consent.paused

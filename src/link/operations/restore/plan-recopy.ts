@@ -7,13 +7,14 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { type RetentionLimits, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import type { SourceBounds } from '../../mirror/partition/compare-batches.ts'
 import { tailFrom } from '../../mirror/partition/divergent-tail.ts'
 import type { ReadableLog, SourceCluster, SourceTopic } from '../../ports/index.ts'
+import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 
 export interface ComparedPartition extends TruncationRecord {
@@ -34,6 +35,12 @@ export interface RecopySubject {
   /** The new mirror has an offset gap for each transaction marker, as in client mode. */
   readonly writesGaps: boolean
   readonly clock: Clock
+}
+
+/** The value of `RecopySubject.retention`. */
+export function retentionLimitsOf(configs: Pick<MirrorTopicConfigs, 'of'>, topicId: Uuid): RetentionLimits {
+  const deletes = configs.of(topicId, 'cleanup.policy')?.value?.includes('delete')
+  return retentionLimits(key => (deletes ? configs.of(topicId, key)?.value : undefined))
 }
 
 const SAMPLED_PARTITIONS = 4

@@ -30,7 +30,7 @@ import { takeoverOf } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 import { historyEndOf } from '../../tasks/reversal/kept-history.ts'
-import { type ComparedPartition, planRecopy } from './plan-recopy.ts'
+import { type ComparedPartition, planRecopy, retentionLimitsOf } from './plan-recopy.ts'
 import { recordedEnds } from './recorded-ends.ts'
 import { hasManualWriteBlock } from './replace-write-block.ts'
 
@@ -191,11 +191,8 @@ export async function planRestore(
     if (resumes) return { ...plan, warnings }
     const more = others.length > 0 ? `, and ${others.length} more partition(s) differ` : ''
     const bytesPerSecondMax = runtime.configs.value('mirror.max.bytes.per.second')
-    const configOf = (key: string) => context.topicConfigs.of(topic.topicId, key)?.value
-    const limitOf = (key: string): number =>
-      configOf('cleanup.policy')?.includes('delete') ? Number(configOf(key) ?? -1) : -1
     const subject = {
-      retention: { retentionMs: limitOf('retention.ms'), retentionBytes: limitOf('retention.bytes') },
+      retention: retentionLimitsOf(context.topicConfigs, topic.topicId),
       sourceTopic,
       topic: name,
       topicId: topic.topicId,

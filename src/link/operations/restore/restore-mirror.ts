@@ -203,7 +203,7 @@ async function decide(
   }
 }
 
-function resultOf({ truncations, warnings, recopy }: DecidedRestore): ActionResult {
+export function resultOf({ truncations, warnings, recopy }: DecidedRestore): ActionResult {
   return {
     partitions: truncations.map(({ partition, offset }) => ({
       partition,

@@ -128,5 +128,13 @@ export const hasStopped: Predicate = record => record !== undefined && !isRunnin
 /** A promote or a reverse waits for the mirror to catch up. */
 export const isCatchingUp: Predicate = record => hasSourceOffsets(record) && !isSettled(record)
 
+/** The partitions of a client-mode mirror that have records at offsets where the source has others. */
+export const damagedPartitions = ({ failures }: MirrorRecord): number[] =>
+  failures.filter(({ error }) => error === 'FOREIGN_WRITE').map(({ partition }) => partition)
+
+/** Another client has written to a mirror that cannot be truncated, so only a new copy repairs it. */
+export const isDamaged = (record: MirrorRecord | undefined): boolean =>
+  record?.state === 'FAILED' && isRunning(record) && damagedPartitions(record).length > 0
+
 /** The topic has become a mirror, and is not being stopped. */
 export const isEstablished: Predicate = record => isRunning(record) && !isBecomingMirror(record)

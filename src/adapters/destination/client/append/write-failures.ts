@@ -13,8 +13,8 @@ export class LogDamaged extends Error {}
 export const damageOf = (finding: string): LogDamaged =>
   new LogDamaged(
     `${finding}. Kafka cannot undo an append, and consumers may have read the misplaced records. Make sure that only ` +
-      'Lockstep can write to the topic. Then delete the mirror topic and mirror it again, or delete all records of ' +
-      'this partition (kafka-delete-records.sh with offset -1) and resume the mirror without them',
+      "Lockstep can write to the topic. Another client's records may exist only here. To export them and mirror the " +
+      'topic again, run lockstep mirror truncate-and-restore with --recopy --export-dir DIR, or lockstep failback',
   )
 
 export const isFatal = (error: unknown): error is WriteRefused | LogDamaged =>
