@@ -8,13 +8,15 @@ export interface Durability {
   readonly replicas: number
   /** The replicas that must have a record before a write with `acks=all` is acknowledged. */
   readonly minIsr: number
+  /** The topic accepts such writes while a broker is down. */
+  readonly hasSpare: boolean
 }
 
 /** Kafka caps `min.insync.replicas` at the number of replicas. */
-export const durabilityOf = (replicas: number, minIsr: string | null | undefined): Durability => ({
-  replicas,
-  minIsr: Math.min(replicas, Number(minIsr ?? 1)),
-})
+export function durabilityOf(replicas: number, config: string | null | undefined): Durability {
+  const minIsr = Math.min(replicas, Number(config ?? 1))
+  return { replicas, minIsr, hasSpare: minIsr < replicas }
+}
 
 export const sourceDurability = (
   { replicas = 1 }: SourceTopic,
@@ -45,7 +47,8 @@ export async function withDurability(
       replicas = factor
     }
   }
-  for (let minIsr = Math.min(wanted.minIsr, replicas); minIsr > defaultMinIsr; minIsr--)
+  // With fewer replicas than the original, its minimum could block every write during the restart of a broker.
+  for (let minIsr = Math.min(wanted.minIsr, replicas - Number(wanted.hasSpare)); minIsr > defaultMinIsr; minIsr--)
     if ((await rules.validate({ ...raised, minIsr })).kind === 'accepted') return { ...raised, minIsr }
   return raised
 }

@@ -53,13 +53,14 @@ const CREATIONS: Readonly<Record<string, readonly [Case, replicas: number, overr
   "Kafka's defaults": [{}, 3, '2'],
   'defaults that suffice': [{ brokers: { defaultFactor: 3 }, defaultMinIsr: 2 }, 3, undefined],
   "defaults above the source's": [{ brokers: { defaultFactor: 3 }, defaultMinIsr: 2, source: [2, 1] }, 3, undefined],
-  'two brokers': [{ brokers: { count: 2 } }, 2, '2'],
+  'two brokers': [{ brokers: { count: 2 } }, 2, undefined],
+  'a source without a spare replica': [{ source: [2, 2] }, 2, '2'],
   'one broker': [{ brokers: { count: 1 } }, 1, undefined],
   'a source whose minimum exceeds its replicas': [{ brokers: { defaultFactor: 3 }, source: [1, 2] }, 3, undefined],
   'a policy against the config': [{ brokers: { forbids: ({ minIsr }) => minIsr !== undefined } }, 3, undefined],
-  'a policy against three replicas': [{ brokers: { forbids: topic => topic.replicationFactor > 2 } }, 2, '2'],
+  'a policy against three replicas': [{ brokers: { forbids: topic => topic.replicationFactor > 2 } }, 2, undefined],
   'a policy against every validation': [{ brokers: { count: 2, forbids: () => true } }, 2, undefined],
-  "the link's factor": [{ link: { 'mirror.replication.factor': '2' } }, 2, '2'],
+  "the link's factor": [{ link: { 'mirror.replication.factor': '2' } }, 2, undefined],
   "the request's factor": [{ request: { replicationFactor: 1 } }, 1, undefined],
   "the request's config": [{ request: { configs: new Map([[MIN_ISR, '1']]) } }, 3, '1'],
 }
@@ -111,7 +112,11 @@ test('a lower min.insync.replicas fails by itself', async t => {
 })
 
 test('a difference that the cluster or the link imposes is a warning', async t => {
-  for (const given of [{ brokers: { count: 1 } }, { link: { 'mirror.replication.factor': '2' } }]) {
+  for (const given of [
+    { brokers: { count: 1 } },
+    { brokers: { count: 2 } },
+    { link: { 'mirror.replication.factor': '2' } },
+  ]) {
     const fixture = await mirrored(t, given)
     const { ready, of } = await report(fixture)
     match(of('configs'), /^WARNING orders: .*allows no more\.$/)

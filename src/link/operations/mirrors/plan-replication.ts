@@ -26,7 +26,7 @@ export async function planReplication(
   const chosen = request.replicationFactor ?? (rules ? configs.must('mirror.replication.factor') : -1)
   const replaced = destination.topic(mirrorTopic)
   const present = (replaced && rules?.replicasOf(replaced.topicId)) ?? 1
-  const { replicas, minIsr } = sourceDurability(topic, described)
+  const { replicas, minIsr, hasSpare } = sourceDurability(topic, described)
   const planned = await withDurability(
     destination,
     {
@@ -34,7 +34,7 @@ export async function planReplication(
       partitions: topic.partitions.length,
       replicationFactor: chosen === -1 && present > 1 ? present : chosen,
     },
-    { replicas: chosen === -1 ? replicas : 1, minIsr: request.configs.has(MIN_ISR) ? 1 : minIsr },
+    { replicas: chosen === -1 ? replicas : 1, minIsr: request.configs.has(MIN_ISR) ? 1 : minIsr, hasSpare },
   ).catch(error => {
     throw linkError('TOPIC_CREATION_FAILED', { topic: mirrorTopic, reason: messageOf(error) })
   })
