@@ -88,7 +88,12 @@ export interface HandOverPreviews {
     topicId: Uuid,
     partitions: readonly number[],
     forwardingKey?: string,
-  ): Promise<{ readonly logs: readonly FinalLog[]; readonly warnings: readonly Warning[] }>
+  ): Promise<{
+    readonly logs: readonly FinalLog[]
+    readonly warnings: readonly Warning[]
+    /** After a promote, a consumer would meet markers that it does not meet at the source. */
+    readonly addsMarkers?: boolean
+  }>
 }
 
 /** Any process may repeat a call, which rejects with its blocker. */

@@ -80,11 +80,18 @@ export function chooseMode(
   })
   if (purpose === 'disaster-recovery')
     return joined('It keeps every batch, and an open transaction at the source does not hold a mirror back.')
+  // The readers of a transactional topic meet markers at the source too, so joined mode would not spare them.
+  const unmarked = source.selected.filter(topic => mayHaveGaps(topic) && topic.isTransactional !== true).length
+  if (unmarked > 0)
+    return joined(
+      `Client mode would add markers to the topics that have offset gaps but no transactions (${unmarked}), ` +
+        'and some consumers deliver markers as messages.',
+    )
   const withGaps = source.selected.filter(mayHaveGaps).length
   if (withGaps > 0 && (fill.gapOffsets ?? Infinity) > MARKERS_MAX)
     return joined(
       `Client mode would add ${fill.gapOffsets === undefined ? 'an unknown number of' : `about ${fill.gapOffsets}`} ` +
-        `markers to the compacted and transactional topics (${withGaps}).`,
+        `markers to the transactional topics (${withGaps}).`,
     )
   if (fill.startMs > FILL_MS_MAX)
     return joined(`Client mode would take ${durationText(fill.startMs)} to reach the start offsets.`)

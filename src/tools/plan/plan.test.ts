@@ -45,15 +45,18 @@ const facts = (destination: ClusterScan, selected = [topic()], fill = {}) => ({
   fill: { startMs: 0, gapOffsets: 0, ...fill },
 })
 
-test('a migration joins the destination only if client mode would add many markers or take long', () => {
+test("a migration joins the destination only if client mode would add a topic's first markers, add many, or take long", () => {
   const modes = [
     facts(cluster()),
     facts(cluster(), [topic({ isTransactional: true })], { gapOffsets: 5 }),
-    facts(cluster(), [topic({ isCompacted: true })], { gapOffsets: 100_001 }),
+    facts(cluster(), [topic({ isCompacted: true, isTransactional: true })], { gapOffsets: 5 }),
+    facts(cluster(), [topic(), topic({ isCompacted: true })]),
+    facts(cluster(), [topic({ hasGaps: true })], { gapOffsets: 5 }),
+    facts(cluster(), [topic({ isTransactional: true })], { gapOffsets: 100_001 }),
     facts(cluster(), [topic({ isTransactional: true })], { gapOffsets: undefined }),
     facts(cluster(), [topic()], { startMs: 601_000 }),
   ].map(each => chooseMode(MIGRATION, each).mode)
-  deepStrictEqual(modes, ['client', 'client', 'joined', 'joined', 'joined'])
+  deepStrictEqual(modes, ['client', 'client', 'client', 'joined', 'joined', 'joined', 'joined', 'joined'])
   strictEqual(chooseMode(RECOVERY, facts(cluster())).mode, 'joined')
 })
 

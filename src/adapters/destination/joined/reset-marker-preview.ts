@@ -30,7 +30,7 @@ export function previewWithResetMarkers(options: ResetMarkerPreviewOptions): Han
     const states = await Promise.allSettled(marked.map(({ partition }) => producersAtLeader(topicId, partition)))
     const hasMarkers = states.some(state => state.status === 'fulfilled' && state.value.some(hasEndedTransaction))
     if (marked.length === 0 || hasMarkers) return preview
-    return warned(preview, coded('CONTROL_BATCHES', RESET_MARKER_WARNING))
+    return warned({ ...preview, addsMarkers: true }, coded('CONTROL_BATCHES', RESET_MARKER_WARNING))
   }
 }
 

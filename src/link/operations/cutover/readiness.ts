@@ -35,6 +35,7 @@ import { checkBlockReach } from './block-reach.ts'
 import { type CutoverLink, QUIET_PERIOD_MS, sourceTopicsOf, TIMEOUT_MS } from './cutover-link.ts'
 import { checkSourceTopics } from './drain.ts'
 import { checkForwarding } from './forwarding-check.ts'
+import { checkMarkerReaders } from './marker-readers-check.ts'
 import { checkSchemas } from './schema-checks.ts'
 import { checkSourceOnly } from './source-only-records.ts'
 import { checkTransactions } from './transaction-check.ts'
@@ -116,7 +117,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
     }),
     ...(link.forwarding ? [run('forwarding', 'WARNING', () => checkForwarding(link, link.mirrorViews))] : []),
     run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
-      const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits)])
+      const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits, preview)])
       return [...checkUnsyncable(link, rows), ...checkPendingCommits(rows), ...atSource]
     }),
     run('transactions', 'WARNING', async () =>
@@ -314,7 +315,11 @@ function checkPendingCommits(preview: readonly AlterMirrorRow[]): Finding[] {
   }))
 }
 
-async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promise<Finding[]> {
+async function checkSourceGroups(
+  link: CheckedLink,
+  limits: DrainLimits,
+  preview: Promise<readonly AlterMirrorRow[]>,
+): Promise<Finding[]> {
   const read = await readGroups(link)
   const { groups, problem, isUnverified } = read
   // Offset sync needs no permission on group configs, so a strict cutover must not require one. A share group is the
@@ -324,6 +329,7 @@ async function checkSourceGroups(link: CheckedLink, limits: DrainLimits): Promis
     await Promise.all([
       groupFindings(link.comparison, link, read, { optionalIds }),
       checkBacklogs(link, groups, limits),
+      preview.then(rows => checkMarkerReaders(link, groups, rows)),
     ])
   ).flat()
   const syncsGroups = link.configs.must('consumer.offset.sync.enable')

@@ -54,6 +54,7 @@ export function clientHandOver(options: ClientHandOverOptions): HandOver & HandO
       return {
         logs: logs.map(log => ({ ...log, mirroredEnd: fills.get(log.partition)?.endOffset })),
         warnings: markerWarnings(options, topicId, partitions),
+        addsMarkers: partitions.some(partition => options.appender.hasMarkers(topicId, partition)),
       }
     },
     deposeOtherNodes: () => options.calls.awaitSilentNodes(),
