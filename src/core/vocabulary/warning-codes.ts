@@ -191,6 +191,12 @@ const rows = {
     drill: 'INFO',
     meaning: 'Retention deletes records soon after the stop, or its effect is unknown.',
   },
+  RETENTION_HELD: {
+    scope: 'topic',
+    rank: 54,
+    drill: 'INFO',
+    meaning: 'Retention is unlimited until the groups have read the old records.',
+  },
   RECORDS_DELETED: {
     scope: 'topic',
     drill: 'WARNING',
@@ -238,6 +244,13 @@ const rows = {
     rank: 9,
     drill: 'FAILED',
     meaning: 'A group would skip records, because the mirror lacks them or another client has committed beyond them.',
+  },
+  CHECKPOINT_AHEAD: {
+    scope: 'topic',
+    rank: 14,
+    drill: 'INFO',
+    meaning:
+      "A job that restores its own checkpoint, as Flink does, skips new records. Start it from its group's offsets.",
   },
   GROUPS_ACTIVE: { scope: 'topic', drill: 'INFO', meaning: 'Some groups are still active at the source.' },
   GROUPS_REWOUND: {

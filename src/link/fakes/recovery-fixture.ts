@@ -18,7 +18,7 @@ export class RecoveryFixture extends EngineFixture {
     for (const topic of ['orders', 'invoices', ...more]) {
       fixture.source.addTopic(topic, 2)
       fixture.partition(topic, 0).logStartOffset = 1000
-      fixture.partition(topic, 0).append(batchAt(1000, 7))
+      fixture.partition(topic, 0).append(batchAt(1000, 7, { timeMs: fixture.clock.nowMs() }))
       await fixture.engine.createMirror('west', mirrorRequest(topic))
     }
     commitAtSource(fixture, 'archive', { 'orders/0': 1002 })

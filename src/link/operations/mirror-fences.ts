@@ -84,7 +84,9 @@ export class MirrorFences extends FenceKeeper {
     const hasHistory = retention.origin === 'SOURCE' && deletableEnd > 0 && deletableEnd <= historyEnd
     const { retentionMs, retentionBytes } = hasHistory ? topicConfigs.historyLimitsOf(record) : retention
     if (retentionMs < 0 && retentionBytes < 0) return undefined
-    const endOffset = retention.keepsSourceRecords ? deletableEnd : Number.POSITIVE_INFINITY
+    // If the source is lost, the mirror has the only copy of what a group has yet to read.
+    const firstUnread = () => runtime(record.linkId)?.recoveryLimits.firstUnread(record, partition) ?? 0
+    const endOffset = retention.keepsSourceRecords ? deletableEnd : firstUnread()
     return { retentionMs, retentionBytes, endOffset }
   }
 

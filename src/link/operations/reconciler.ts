@@ -19,7 +19,21 @@ import { changeFence, wantedFence } from './mirrors/change-fence.ts'
 import { finishMirrorCreation } from './mirrors/create-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
 import { continueRestore, isRestoring } from './restore/continue-restore.ts'
+import { advanceRetentionHold, isRetentionHeld, RETENTION_HOLD_POLL_MS } from './stop/retention-hold.ts'
 import { advanceRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
+
+/** A stopped mirror waits for something of which nothing notifies the coordinator. */
+interface Poll {
+  readonly name: string
+  readonly periodMs: number
+  isOpen(record: MirrorRecord): boolean
+  advance(context: OperationContext, record: MirrorRecord): Promise<unknown>
+}
+
+const POLLS: readonly Poll[] = [
+  { name: 'retry window', periodMs: RETRY_WINDOW_POLL_MS, isOpen: isInRetryWindow, advance: advanceRetryWindow },
+  { name: 'retention hold', periodMs: RETENTION_HOLD_POLL_MS, isOpen: isRetentionHeld, advance: advanceRetentionHold },
+]
 
 export class Reconciler {
   readonly #context: OperationContext
@@ -30,7 +44,7 @@ export class Reconciler {
   #running: Promise<void> | undefined
   #again = false
   #retry: Timer | undefined
-  #windowPoll: Timer | undefined
+  readonly #polls = new Map<Poll, Timer>()
   #stopped = false
 
   constructor(context: OperationContext) {
@@ -63,7 +77,7 @@ export class Reconciler {
   async stop(): Promise<void> {
     this.#stopped = true
     this.#retry?.cancel()
-    this.#windowPoll?.cancel()
+    for (const timer of this.#polls.values()) timer.cancel()
     await this.#running
     await Promise.all([...this.#runtimes.values()].map(runtime => runtime.close()))
     await Promise.all(this.#continuing.values())
@@ -135,7 +149,7 @@ export class Reconciler {
         this.#context.operations.run(queue, () => changeFence(this.#context, record)),
       )
     }
-    this.#pollRetryWindows()
+    for (const poll of POLLS) this.#schedule(poll)
     this.#withdrawAccess()
     for (const { linkId, deletingSinceMs } of desired.links()) {
       if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
@@ -143,27 +157,32 @@ export class Reconciler {
     }
   }
 
-  /** The nodes keep their access to a topic until STOPPED is durable, because they may have to repeat the stop. */
+  /**
+   * The nodes keep their access to a topic until STOPPED is durable, because they may have to repeat the stop, and
+   * until they have returned its retention.
+   */
   #withdrawAccess(): void {
     const { desired } = this.#context
+    const needsAccess = (record?: MirrorRecord): boolean =>
+      record !== undefined && (record.state !== 'STOPPED' || isRetentionHeld(record))
     const isMirror = (topic: string): boolean =>
-      desired.links().some(({ linkId }) => (desired.mirror(linkId, topic)?.state ?? 'STOPPED') !== 'STOPPED')
+      desired.links().some(({ linkId }) => needsAccess(desired.mirror(linkId, topic)))
     const withdraw = async () => await this.#context.admin().fence?.withdraw(isMirror)
     withdraw().catch(error => this.#failed("could not remove the nodes' access to stopped mirrors", error))
   }
 
-  /** Nothing notifies the coordinator when a forwarded producer can no longer retry. */
-  #pollRetryWindows(): void {
+  #schedule(poll: Poll): void {
     const context = this.#context
-    if (this.#stopped || this.#windowPoll || !context.coordinates()) return
-    const open = () => context.desired.mirrors().filter(isInRetryWindow)
+    if (this.#stopped || this.#polls.has(poll) || !context.coordinates()) return
+    const open = () => context.desired.mirrors().filter(record => poll.isOpen(record))
     if (open().next().done) return
-    this.#windowPoll = context.clock.after(RETRY_WINDOW_POLL_MS, () => {
-      this.#windowPoll = undefined
+    const timer = context.clock.after(poll.periodMs, () => {
+      this.#polls.delete(poll)
       for (const record of context.coordinates() ? open() : [])
-        this.#continue(`retry window of ${mirrorQueue(record)}`, () => advanceRetryWindow(context, record))
-      this.#pollRetryWindows()
+        this.#continue(`${poll.name} of ${mirrorQueue(record)}`, () => poll.advance(context, record))
+      this.#schedule(poll)
     })
+    this.#polls.set(poll, timer)
   }
 
   /** The stops of one link run as one set, and so do its restores. */

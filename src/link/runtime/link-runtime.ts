@@ -73,7 +73,7 @@ export class LinkRuntime {
   readonly #frozen = new Set<string>()
   /** Survives reconnects. */
   readonly groupStates: GroupSyncStates
-  readonly #recoveryLimits: RecoveryLimits
+  readonly recoveryLimits: RecoveryLimits
   /** By topic id, why the last attempt to complete a promote or failover failed. */
   readonly stopBlockers = new Map<Uuid, string>()
   readonly autoCreation = new AutoCreation()
@@ -114,7 +114,7 @@ export class LinkRuntime {
         reportOf: this.reportOf,
       }),
     )
-    this.#recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
+    this.recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
     this.activity = new SourceActivity(parts.clock, mirror => this.#directQuietMsOf(mirror))
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
@@ -419,7 +419,7 @@ export class LinkRuntime {
       transactionalIds,
       stallMs,
       audits: this.#audits,
-      recoveryLimits: this.#recoveryLimits,
+      recoveryLimits: this.recoveryLimits,
       delayedAppends: this.#delayedAppends,
       fetchWarnings: this.#fetchWarnings,
       suspensions: this.#suspensions,

@@ -95,7 +95,7 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
   const { failover: _planned, stopResult: _found, failoverReport: _reported, ...withoutReport } = record
   const { promoteHold: _ended, acceptsSourceWrites: _spent, ...kept } = record.stopping ? record : withoutReport
   const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
-  const { retryWindow: _closed, ...converted } = { ...kept, convertedMs: timeMs }
+  const { retryWindow: _closed, retentionHold: _synced, ...converted } = { ...kept, convertedMs: timeMs }
   const becomesMirror = isOrdinaryLog(record.state) && !isOrdinaryLog(state)
   return {
     ...(state === 'STOPPED' ? unfenced : becomesMirror ? converted : kept),

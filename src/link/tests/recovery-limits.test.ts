@@ -68,15 +68,12 @@ test('a failover warns if the records of its recovery point were deleted after t
   }
 })
 
-test('a failover warns if the restored retention can delete the kept records', async () => {
+test('the restored retention does not delete the kept records', async () => {
   const fixture = await purgedWhileLagging()
-  const isWarned = async (keepRetention = false) => {
-    const { warnings = [] } = await fixture.failOver({ validateOnly: true, keepRetention })
-    return /retention of 'orders' can delete the records that its groups are to repeat/.test(textsOf(warnings).join())
-  }
-  equal(await isWarned(), false)
-  for (const log of fixture.cluster.topicNamed('orders')?.logs ?? []) log.bytesAtRisk = 5
-  deepEqual([await isWarned(), await isWarned(true)], [true, false])
+  fixture.clock.skip(7 * 86_400_000)
+  const { warnings = [] } = await fixture.failOver({ useRecoveryPoint: true })
+  match(textsOf(warnings).join(), /records of "orders" that these groups have not read: .*billing/)
+  equal(fixture.cluster.topicNamed('orders')?.configs.get('retention.ms'), '-1')
 })
 
 test('an abandoned group delays a deletion by one round', async () => {

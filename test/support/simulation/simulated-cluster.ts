@@ -136,7 +136,12 @@ export class SimulatedCluster extends FakeCluster {
 
   override alterConfigs(topicId: Uuid, changes: ReadonlyMap<string, string | null>): void {
     const isStopped = this.#witness.isStopped(topicId)
-    this.#witness.demand(!isStopped, () => `configs of ${this.topics.get(topicId)?.name} are synced after its stop`)
+    const holds = [...this.#witness.durable.mirrorsOfTopic(topicId)].flatMap(({ retentionHold }) => retentionHold ?? [])
+    const endsHold = holds.some(({ limits }) => changes.keys().every(key => limits.has(key)))
+    this.#witness.demand(
+      !isStopped || endsHold,
+      () => `configs of ${this.topics.get(topicId)?.name} are synced after its stop`,
+    )
     super.alterConfigs(topicId, changes)
   }
 

@@ -91,7 +91,7 @@ export async function previewReverse(
   const { record, result } = await assertReversible(context, id)
   if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
-  return await withRetentionAtRisk(context, record, result)
+  return await withRetentionAtRisk(context, record, result, { holds: false })
 }
 
 /**

@@ -28,7 +28,13 @@ import { clampGroupOffsets } from './clamp-group-offsets.ts'
 import { passEndMarkers } from './end-markers.ts'
 import { partitionsToKeep } from './retry-window.ts'
 import { recordStopPoints } from './stop-points.ts'
-import { protectRetention, recheckRetention, retentionAtRisk, unprotectedWarnings } from './stop-retention.ts'
+import {
+  holdRetention,
+  protectRetention,
+  recheckRetention,
+  retentionAtRisk,
+  unprotectedWarnings,
+} from './stop-retention.ts'
 
 export type StopContext = Pick<
   OperationContext,
@@ -203,6 +209,7 @@ async function prepareHandOver(
 
   await phase.begin('keep retention')
   await protectRetention(context, context.changes.current(id))
+  warnings.push(...(await holdRetention(context, context.changes.current(id))))
 
   await phase.barrier()
   // The nodes may no longer have the logs after the release.

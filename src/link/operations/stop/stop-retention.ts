@@ -18,11 +18,12 @@ import { isReleased } from '../../state/fenced-mirror.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
-import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import type { MirrorRecord, RetentionHold } from '../../state/records/mirror-record.ts'
 import { withSameSource } from '../../tasks/same-source.ts'
 import type { ActionResult } from './mirror-positions.ts'
+import { type HoldContext, type HoldQuery, holdWarnings, planRetentionHold } from './retention-hold.ts'
 
-type Context = Pick<OperationContext, 'destination' | 'topicConfigs' | 'logger'>
+type Context = HoldContext & Pick<OperationContext, 'logger'>
 
 /**
  * Reads the source's retention before a failover. It may have grown since the last sync, which skips paused mirrors. It
@@ -110,6 +111,45 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
   if (overrides.size > 0) await topicConfigs.raiseRetention(record, overrides)
 }
 
+/**
+ * Follows `protectRetention`, and also runs before the fence is removed. The hold is recorded first, because only the
+ * record has the limits afterwards.
+ */
+export async function holdRetention(
+  context: Context & Pick<OperationContext, 'changes'>,
+  record: MirrorRecord,
+): Promise<Warning[]> {
+  const { action, keepsRetention: keeps, recovery } = record.stopping ?? {}
+  // The source of a reverse has applied the same limits until now, and would copy the unlimited ones.
+  if (action === 'promote' && record.reversal) return []
+  if (keeps) return await dropHold(context, record).then(() => [])
+  const retentionHold =
+    record.retentionHold ?? (await neededHold(context, record, recovery?.rewinds ? recovery.pointMs : undefined))
+  if (!retentionHold) return []
+  await context.changes.update(record, now => ({ ...now, retentionHold }))
+  await context.topicConfigs.alter(record.topicId, new Map(retentionHold.limits.keys().map(key => [key, '-1'])))
+  return holdWarnings(record.mirrorTopic, retentionHold)
+}
+
+/** A repeated request can ask to keep the retention unlimited for good. */
+async function dropHold({ changes }: Pick<OperationContext, 'changes'>, record: MirrorRecord): Promise<void> {
+  if (record.retentionHold) await changes.update(record, ({ retentionHold: _dropped, ...now }) => now)
+}
+
+export async function neededHold(
+  context: Context,
+  record: MirrorRecord,
+  pointMs?: number,
+): Promise<RetentionHold | undefined> {
+  if (isReleased(context.destination.fence, record)) return undefined
+  return await planRetentionHold(context, record, { limitOf: limitsAfterStop(context, record), pointMs })
+}
+
+function limitsAfterStop({ topicConfigs }: Context, record: MirrorRecord): HoldQuery['limitOf'] {
+  const overrides = topicConfigs.retentionOverrides(record)
+  return key => overrides.get(key) ?? topicConfigs.of(record.topicId, key)?.value
+}
+
 /** For a stop that continues after its handover was recorded. Resolves to the bytes at risk. */
 export async function recheckRetention(
   context: Context & Pick<OperationContext, 'changes'>,
@@ -118,6 +158,7 @@ export async function recheckRetention(
   const keeps = record.stopping?.keepsRetention
   // A repeated request may have asked for this only after the preparation.
   if (keeps) await protectRetention(context, record)
+  if (keeps) await dropHold(context, record)
   const before = record.stopResult?.retentionBytesAtRisk
   const { retentionBytesAtRisk: now = before } = await retentionAtRisk(context, context.changes.current(record))
   // If an earlier attempt has released the topic, retention may have deleted the data already.
@@ -137,17 +178,19 @@ export function unprotectedWarnings({ destination }: Context, { topicId, mirrorT
 
 /**
  * The bytes that the topic's own retention deletes once the mirror has stopped. After a long outage of the source, that
- * can be the whole topic. Absent if a log or the configs are unavailable, which must not fail a failover.
+ * can be the whole topic, unless it has a hold. Absent if a log or the configs are unavailable, which must not fail a failover.
  */
 export async function retentionAtRisk(
-  { destination, topicConfigs, logger }: Context,
+  context: Context,
   record: MirrorRecord,
+  hold: RetentionHold | undefined = record.retentionHold,
 ): Promise<Pick<AlterMirrorRow, 'retentionBytesAtRisk'>> {
+  const { destination, topicConfigs, logger } = context
   if (isReleased(destination.fence, record)) return { retentionBytesAtRisk: 0 }
   const { topicId, mirrorTopic, startOffsets } = record
   if (!topicConfigs.of(topicId, 'retention.ms')) return {}
-  const overrides = topicConfigs.retentionOverrides(record)
-  const limits = retentionLimits(key => overrides.get(key) ?? topicConfigs.of(topicId, key)?.value)
+  const limitOf = limitsAfterStop(context, record)
+  const limits = retentionLimits(key => (hold?.limits.has(key) ? '-1' : limitOf(key)))
   // A log cannot apply the topic's policy if the fence overrides it.
   const neverDeletes = topicConfigs.intendedOf(topicId)?.get('cleanup.policy')?.includes('delete') === false
   if (neverDeletes || (limits.retentionMs < 0 && limits.retentionBytes < 0)) return { retentionBytesAtRisk: 0 }
@@ -166,15 +209,16 @@ export async function retentionAtRisk(
   }
 }
 
-/** Adds the bytes at risk to the result of a dry run, or a warning that they are unknown. */
+/** Adds the hold and the bytes at risk to the result of a dry run, or a warning that they are unknown. */
 export async function withRetentionAtRisk(
   context: Context,
   record: MirrorRecord,
   result: ActionResult,
+  { holds = true, pointMs }: { readonly holds?: boolean; readonly pointMs?: number | undefined } = {},
 ): Promise<ActionResult> {
-  const unknown = (cause: string): ActionResult =>
+  const unknown = (cause: string, known = result): ActionResult =>
     warned(
-      result,
+      known,
       coded(
         'RETENTION_DELETES',
         `The data that retention will delete from "${record.mirrorTopic}" is unknown, because ${cause}.`,
@@ -185,9 +229,11 @@ export async function withRetentionAtRisk(
   } catch (error) {
     return unknown(`its configs could not be read: ${messageOf(error)}`)
   }
-  const risk = await retentionAtRisk(context, record)
-  if (risk.retentionBytesAtRisk !== undefined) return { ...result, ...risk }
-  return unknown('no available Lockstep node leads one of its partitions, or can read all of it')
+  const hold = holds ? (record.retentionHold ?? (await neededHold(context, record, pointMs))) : undefined
+  const risk = await retentionAtRisk(context, record, hold)
+  const held = hold ? warned(result, holdWarnings(record.mirrorTopic, hold)) : result
+  if (risk.retentionBytesAtRisk !== undefined) return { ...held, ...risk }
+  return unknown('no available Lockstep node leads one of its partitions, or can read all of it', held)
 }
 
 export const keepsRetention = (

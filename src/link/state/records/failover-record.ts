@@ -81,7 +81,7 @@ export interface FailoverRecoveryRecord {
   readonly omitsUnreplicated: boolean
   /** The link sets offsets in this topic. */
   readonly setsOffsets: boolean
-  /** This mirror keeps records that the source has deleted. */
+  /** This mirror keeps records that the source has deleted. Only the report of release 0.6.0 reads it. */
   readonly trailsLogStart: boolean
 }
 

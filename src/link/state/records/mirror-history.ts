@@ -41,6 +41,7 @@ export interface NewChange extends StateChange {
     | 'start-offsets-raised'
     | 'retention-changed'
     | 'retryWindowEnded'
+    | 'retentionHoldEnded'
     | 'reversed'
     | 'partitions-added'
   /** The configs that `retention-changed` has set or removed. */

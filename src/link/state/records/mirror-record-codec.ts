@@ -125,6 +125,10 @@ const table = message({
     milestones: optional(milestoneFields, { tag: 13 }),
     historyEnds: list(float64, { tag: 14 }),
     acceptsSourceWrites: bool({ tag: 15 }),
+    retentionHold: optional(
+      struct({ limits: stringMap(), groups: array(struct({ group: string(), isShare: bool() })) }),
+      { tag: 16 },
+    ),
   },
 })
 
@@ -160,6 +164,7 @@ export function decodeMirrorRecord(
     promoteHold,
     acceptsSourceWrites,
     retryWindow,
+    retentionHold,
     convertedMs,
     copiedRetention,
     reversal,
@@ -207,6 +212,7 @@ export function decodeMirrorRecord(
     ...(promoteHold && { promoteHold }),
     ...(acceptsSourceWrites && { acceptsSourceWrites }),
     ...(retryWindow && { retryWindow }),
+    ...(retentionHold && { retentionHold }),
     ...(failover && { failover }),
     ...(stopResult && { stopResult }),
     ...(failoverReport && { failoverReport }),

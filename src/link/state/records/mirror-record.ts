@@ -86,6 +86,17 @@ export interface StopResult {
   readonly retentionBytesAtRisk: number | undefined
 }
 
+export interface HeldGroup {
+  readonly group: string
+  readonly isShare: boolean
+}
+
+/** The limits that a stop has made unlimited, because they would delete records that these groups have not read. */
+export interface RetentionHold {
+  readonly limits: ReadonlyMap<string, string>
+  readonly groups: readonly HeldGroup[]
+}
+
 /** Where a restore truncates one partition. It is decided while the topic is fenced. */
 export interface TruncationRecord {
   readonly partition: number
@@ -213,6 +224,8 @@ export interface MirrorRecord {
    * `plan` is that of the handover.
    */
   readonly retryWindow?: { readonly plan: string; readonly sinceMs: number }
+  /** Present from the stop until the limits have returned, or the topic becomes a mirror again. */
+  readonly retentionHold?: RetentionHold
   /** When a reverse or a restore last made the writable topic a mirror. Absent if that was before release 0.4.0. */
   readonly convertedMs?: number
   /**

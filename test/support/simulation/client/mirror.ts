@@ -185,8 +185,12 @@ export class Mirror {
     const mayBeRefused = ['refused configs', `no ALTER_CONFIGS TOPIC ${TOPIC_PREFIX}`].some(fault =>
       site.hadFault(fault, this.stopRequestedMs),
     )
-    assert(this.keptConfigs.length === 0 || mayBeRefused, `${this.name} is writable with its ${this.keptConfigs}`)
-    if (this.keptConfigs.length > 0) site.count('stops with refused configs')
+    // A stop holds the retention for a group with unread records. `checkStopped` requires its warning.
+    const mayBeHeld = site.plan.has('groups')
+    const isHeld = mayBeHeld && site.destination.overrides(this.name).get('retention.ms') === '-1'
+    const refused = this.keptConfigs.filter(key => !isHeld || key !== 'retention.ms')
+    assert(refused.length === 0 || mayBeRefused, `${this.name} is writable with its ${refused}`)
+    if (refused.length > 0) site.count('stops with refused configs')
   }
 
   /** A late batch can repeat deleted fillers, which look correct if the source has deleted those offsets since. */

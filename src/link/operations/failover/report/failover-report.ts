@@ -46,14 +46,14 @@ const usesCut = (set: SetEnding | undefined): boolean =>
 function withFindings(facts: FailoverFacts, failover: FailoverRecord, ofStop: readonly Warning[]): ActionResult {
   const { record, stop, set, isPreview } = facts
   const { sync, recovery, schemas, omittedGroups } = failover
-  const { retentionBytesAtRisk, splitTransactions } = stop
+  const { splitTransactions } = stop
   const all = failover.groups.toSorted((a, b) => (a.group < b.group ? -1 : 1))
   // The offset sync and the recovery point do not affect a group that takes its offsets from a cut.
   const groups = all.filter(({ facts }) => !(usesCut(set) && facts.includes('inSet')))
   const isLoss = ({ code }: Warning): boolean => code === 'GROUPS_NOT_REWOUND'
   const warnings = [
     ...failover.warnings.filter(isLoss),
-    ...(recovery ? recoveryWarnings({ record, recovery, groups, retentionBytesAtRisk, isPreview }) : []),
+    ...(recovery ? recoveryWarnings({ record, recovery, groups, isPreview }) : []),
     ...(usesCut(set) && failover.set ? outsideWarnings(failover.set, all) : []),
     ...failover.notes,
     ...ofStop,

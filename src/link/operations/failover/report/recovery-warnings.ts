@@ -19,7 +19,6 @@ export interface RecoveredTopic {
   readonly recovery: FailoverRecoveryRecord
   /** Sorted by name, and without the groups that a consistent cut sets. */
   readonly groups: readonly FailoverGroup[]
-  readonly retentionBytesAtRisk: number | undefined
   readonly isPreview: boolean
 }
 
@@ -124,24 +123,15 @@ const causeOf = ({ heldBackBy, heldBackCount }: FailoverRecoveryRecord): string 
     : "The source's end offsets were not read after the latest commits."
 
 function rewindWarnings(topic: RecoveredTopic, pointMs: number): Warning[] {
-  const { record, recovery, retentionBytesAtRisk = 0 } = topic
+  const { recovery } = topic
   const ofStart = (groups: string): string =>
     `These groups had no commit then, and resume at the log start offset: ${groups}. ` +
     'If one of them began at the latest offset, reset it before you start it.'
-  return [
-    ...coded(
-      'RETENTION_DELETES',
-      recovery.trailsLogStart &&
-        retentionBytesAtRisk > 0 &&
-        `The restored retention of '${record.mirrorTopic}' can delete the records that its groups are to repeat. ` +
-          'Keep them with --keep-retention (keep_retention), or raise the retention at once.',
-    ),
-    ...coded(
-      'GROUPS_REWOUND',
-      `Groups resume from the recovery point of ${pointText(pointMs)}, and repeat later records. ${causeOf(recovery)}`,
-      about(topic, 'fromStart', ofStart),
-    ),
-  ]
+  return coded(
+    'GROUPS_REWOUND',
+    `Groups resume from the recovery point of ${pointText(pointMs)}, and repeat later records. ${causeOf(recovery)}`,
+    about(topic, 'fromStart', ofStart),
+  )
 }
 
 function latestWarning({ recovery, isPreview }: RecoveredTopic, risk: string): string {

@@ -46,9 +46,10 @@ export async function previewFailover(
       ...warnings,
     ],
   }
+  const choice = options.plan.recovery?.choice
   return keepsRetention(context, id, options)
     ? { ...preview, retentionBytesAtRisk: 0 }
-    : await withRetentionAtRisk(context, record, preview)
+    : await withRetentionAtRisk(context, record, preview, { pointMs: choice?.rewinds ? choice.pointMs : undefined })
 }
 
 function lossWarning([partition, state]: readonly [number, MirrorLogState]): string[] {
