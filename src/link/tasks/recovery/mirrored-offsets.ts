@@ -8,6 +8,7 @@ import type { OpenTransaction, ReadableLog } from '../../ports/index.ts'
 import { isEstablished } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { ClaimedLogs } from './claimed-logs.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'destination'>
 
@@ -30,6 +31,8 @@ const reaches = (mirrored: PartitionEnd, end: PartitionEnd): boolean =>
 type ReadEnd = (record: MirrorRecord, partition: number, wanted: number) => Promise<number>
 
 export class MirroredOffsets {
+  /** The logs that count, but have not been flushed since. */
+  readonly unflushed: ClaimedLogs
   readonly #readEnd: ReadEnd
   readonly #parts: Parts
   readonly #reportOf: ReportOf
@@ -41,6 +44,7 @@ export class MirroredOffsets {
   constructor(parts: Parts, reportOf: ReportOf, readEnd?: ReadEnd) {
     this.#readEnd = readEnd ?? ((...of) => this.#read(...of))
     this.#parts = parts
+    this.unflushed = new ClaimedLogs(parts.destination)
     this.#reportOf = reportOf
   }
 
@@ -91,7 +95,8 @@ export class MirroredOffsets {
       offset: highWatermark === logEndOffset ? highWatermark : stableEnd(log),
       open: log.openTransactions(),
     }
-    await own?.flush()
+    if (own) await own.flush()
+    else this.unflushed.add(topicId, partition)
     return end
   }
 
@@ -122,8 +127,13 @@ export class MirroredOffsets {
   /** Resolves to 0 instead of an offset below `wanted`, which is not worth a flush. */
   async #read({ topicId }: MirrorRecord, partition: number, wanted: number): Promise<number> {
     const { destination } = this.#parts
-    // The Kafka brokers make the records durable, and one of them may lead.
-    if (destination.replication) return stableEnd(await destination.openLog(topicId, partition))
+    // The Kafka brokers have the records below this end, and one of them may lead.
+    if (destination.replication) {
+      const replicated = stableEnd(await destination.openLog(topicId, partition))
+      if (replicated < wanted) return 0
+      this.unflushed.add(topicId, partition)
+      return replicated
+    }
     const log = await destination.openNodeLog(topicId, partition)
     const end = stableEnd(log)
     if (end < wanted) return 0

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { mapAll } from '../../../core/async/bounded-work.ts'
+import { within } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
@@ -73,6 +74,8 @@ interface Term {
 
 /** An idle link stores its recovery point this often. After a restart, the age is too high by at most this. */
 const RENEWAL_MS = 300_000
+/** A stalled disk must not end the rounds, which a failover can use without their record. */
+const FLUSH_MS = 30_000
 
 export class RecoveryPoints {
   readonly #parts: Parts
@@ -273,7 +276,7 @@ export class RecoveryPoints {
     return record.startOffsets.some((_, partition) => this.#reportOf(record, partition)?.trailsLogStart)
   }
 
-  /** Stores what has changed. Rejects like `LinkChanges.append`. */
+  /** Stores what has changed, once its records are on disk. Rejects if a flush fails, and like `LinkChanges.append`. */
   async save(): Promise<void> {
     const { desired, linkChanges, clock } = this.#parts
     const term = this.#current
@@ -284,6 +287,8 @@ export class RecoveryPoints {
       nowMs - term.savedMs >= RENEWAL_MS ||
       desired.mirrorsOf(this.#linkId).some(record => this.trailsLogStart(record))
     if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue())) return
+    const { unflushed } = this.#mirrored
+    if (nowMs - term.savedMs < unflushed.spacingMs) return
     const configs = this.#configs()
     for (const topicId of term.progress.keys())
       if (![...desired.mirrorsOfTopic(topicId)].some(record => isFollowedProgress(configs, record)))
@@ -296,10 +301,14 @@ export class RecoveryPoints {
     })
     term.unsaved = 'nothing'
     term.savedMs = nowMs
-    await linkChanges.append(this.#linkId, [record]).catch(error => {
+    try {
+      // The record is built first, because a failover can let the rounds count more records during the flush.
+      await within(unflushed.flush(), clock, FLUSH_MS)
+      if (this.#current === term) await linkChanges.append(this.#linkId, [record])
+    } catch (error) {
       term.unsaved = 'change'
       throw error
-    })
+    }
   }
 
   async #checkMirror(term: Term, before: MirrorRecord): Promise<void> {
