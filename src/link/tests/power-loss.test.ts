@@ -63,9 +63,13 @@ for (const mode of ['joined', 'standalone'] as const) {
 
 test('joined: many busy partitions are not flushed for every round', async t => {
   const fixture = await start(t, 'joined')
-  await fixture.engine.alterLinkConfigs('west', [{ name: 'consumer.offset.sync.ms', operation: 'SET', value: '1000' }], {
-    validateOnly: false,
-  })
+  await fixture.engine.alterLinkConfigs(
+    'west',
+    [{ name: 'consumer.offset.sync.ms', operation: 'SET', value: '1000' }],
+    {
+      validateOnly: false,
+    },
+  )
   const { partitions } = fixture.source.addTopic('clicks', 400)
   await fixture.engine.createMirror('west', mirrorRequest('clicks'))
   const flushed = new Set<number | undefined>()
@@ -75,5 +79,6 @@ test('joined: many busy partitions are not flushed for every round', async t => 
     flushed.add(fixture.cluster.topicNamed('clicks')?.logs[0]?.flushedOffset)
   }
   flushed.delete(0)
-  equal(flushed.size, 2)
+  // 400 logs space the stored points by 6 seconds.
+  equal(flushed.size, 3)
 })

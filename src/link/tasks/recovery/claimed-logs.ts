@@ -43,7 +43,8 @@ export class ClaimedLogs {
       const { topicId, partition } = claimed
       // No request makes a Kafka broker flush. It leads a mirror only while no node can.
       const isLedByKafka = destination.replication?.replicasOf(topicId, partition)?.leader?.kind === 'kafka'
-      if (destination.topicById(topicId) && !isLedByKafka) await (await destination.openNodeLog(topicId, partition)).flush()
+      if (destination.topicById(topicId) && !isLedByKafka)
+        await (await destination.openNodeLog(topicId, partition)).flush()
       if (this.#logs.get(key) === claimed) this.#logs.delete(key)
     })
   }
