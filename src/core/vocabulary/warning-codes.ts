@@ -284,8 +284,18 @@ const rows = {
   },
   GROUPS_NOT_SELECTED: {
     scope: 'request',
+    drill: 'FAILED',
+    meaning: 'A group reads mirrored topics, but the link neither syncs nor excludes it, so it can skip records.',
+  },
+  GROUPS_UNKNOWN: {
+    scope: 'request',
     drill: 'WARNING',
-    meaning: 'A group reads mirrored topics, but the link does not sync its offsets.',
+    meaning: 'The link cannot find out whether groups that it neither syncs nor excludes read mirrored topics.',
+  },
+  GROUP_OFFSETS_CLEARED: {
+    scope: 'topic',
+    drill: 'INFO',
+    meaning: 'The link has cleared offsets because the source reported none. The warning lists their last values.',
   },
   // Access
   LOCKOUT: {
