@@ -61,6 +61,7 @@ export const sampleMirror = (change: Partial<MirrorRecord> = {}): MirrorRecord =
     windowMs: 900,
     writers: 'leaving',
     hurried: true,
+    isUnfenced: true,
     plan: 'where it was',
     givenUp: 'the mirror is gone',
   },

@@ -426,7 +426,7 @@ function promotionRound(parts: EngineParts, link: TaskedLink, sync: Round): Sync
   return async signal => {
     const finalSyncs = async (records: readonly MirrorRecord[]) =>
       (await sync(records, signal)).filter(({ code }) => code !== notSupportedHere)
-    const confirms = (checks: readonly MirrorCheck[]) => confirmsReversals(link.status, checks)
+    const confirms = (checks: readonly MirrorCheck[]) => confirmsReversals(link, checks)
     await promoteReady({ ...parts, link, finalSyncs, confirms, signal })
     return []
   }

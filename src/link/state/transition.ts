@@ -3,7 +3,7 @@
 import type { MirrorState } from '../api/engine-api.ts'
 import { linkError } from '../api/errors.ts'
 import { type NewChange, NO_MILESTONES, pastWith } from './records/mirror-history.ts'
-import { isStopping } from './records/mirror-phase.ts'
+import { isDamaged, isStopping } from './records/mirror-phase.ts'
 import { disturbedPartitions, isUnitId, type MirrorRecord, type StoppingRecord } from './records/mirror-record.ts'
 import {
   allowedActions,
@@ -138,7 +138,8 @@ const resumedState = (failedFrom: MirrorState | undefined): MirrorState =>
 
 /** The table's actions for this state. A failed mirror can be restored only if foreign records may be the cause. */
 export function allowedActionsOf(record: MirrorRecord): ReturnType<typeof allowedActions> {
-  return allowedActions(record.state).filter(action => action !== 'truncate-and-restore' || !isBeyondRepair(record))
+  const isRestorable = !isBeyondRepair(record) || isDamaged(record)
+  return allowedActions(record.state).filter(action => action !== 'truncate-and-restore' || isRestorable)
 }
 
 const isBeyondRepair = (record: MirrorRecord): boolean =>

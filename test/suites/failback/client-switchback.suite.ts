@@ -70,7 +70,7 @@ describe('client mode on both sides', { skip: skipWithout('java') }, () => {
       diagnosed(() => operatorsDeny(pair)),
     )
     test(
-      'leaves a mirror that a foreign write fails',
+      'leaves a mirror that a foreign write fails, and a recopy exports that record',
       diagnosed(() => foreignWriteAfterReverse(pair)),
     )
     test(

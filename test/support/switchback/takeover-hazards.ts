@@ -46,6 +46,17 @@ async function assertRestoreRefused(region: Region, topic: string, reason: RegEx
   await eventually(async () => match((await region.link.restore(topic))?.error_message ?? 'accepted', reason), WAIT)
 }
 
+async function assertRecopyExports(region: Region, topic: string, value: string): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
+  try {
+    await whenReady(region, `mirror truncate-and-restore ${topic} --recopy --export-dir ${folder}`, FORCED)
+    const exported = globSync(join(folder, '*/*/*.log')).map(file => readFileSync(file).includes(value))
+    deepStrictEqual(exported, [true])
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+}
+
 /** Only the coordinator knows such a transaction, and its marker moves the log end. */
 export async function transactionWithoutRecords(pair: RegionPair): Promise<void> {
   const { east, west } = pair
@@ -105,14 +116,7 @@ export async function hangingTransaction(pair: RegionPair): Promise<void> {
   await eventually(() => Promise.any(brokers.map(broker => produceBatch(broker, topic, open, authOf('admin')))), WAIT)
   await verify('true')
 
-  const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
-  try {
-    await whenReady(east, `mirror truncate-and-restore ${topic} --recopy --export-dir ${folder}`, FORCED)
-    const exported = globSync(join(folder, '*/*/*.log')).map(file => readFileSync(file).includes('undecided'))
-    deepStrictEqual(exported, [true])
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  await assertRecopyExports(east, topic, 'undecided')
   await assertContinuesAt(pair, topic, RECORDS)
 }
 
@@ -142,6 +146,8 @@ export async function foreignWriteAfterReverse(pair: RegionPair): Promise<void> 
   await assertContinuesAt(pair, topic, RECORDS)
   await east.admin.produce(topic, { records: [{ value: 'of a super user' }] })
   strictEqual((await east.link.waitForStatus(topic, 'FAILED')).mirror_topic_error, 'FOREIGN_WRITE')
+  await assertRecopyExports(east, topic, 'of a super user')
+  await assertContinuesAt(pair, topic, RECORDS + 3)
 }
 
 /** Kafka keeps the ACLs of a deleted topic. */

@@ -63,6 +63,7 @@ const reversal = record({
   reason: text,
   admitsWriters: fc.boolean(),
   isHurried: fc.boolean(),
+  isUnfenced: fc.boolean(),
 })
 const stopPoint = record({
   linkId: uuid,

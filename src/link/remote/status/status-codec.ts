@@ -116,6 +116,7 @@ const reversalTable = message({
     reason: string(),
     admitsWriters: bool({ tag: 0 }),
     isHurried: bool({ tag: 1 }),
+    isUnfenced: bool({ tag: 2 }),
   },
 })
 

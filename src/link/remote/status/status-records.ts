@@ -127,6 +127,8 @@ export interface ReversalStatus {
   readonly reason: string
   /** Old source: clients may still write to it. */
   readonly admitsWriters: boolean
+  /** Old source: its write fence does not stop every producer, so the mirror waits until they have stopped. */
+  readonly isUnfenced?: boolean
   /** Mirror: it takes over without catching up, and waits only for the source to reject writes. */
   readonly isHurried: boolean
 }

@@ -171,7 +171,8 @@ export class WantedStatus {
       const key = stateKeyText(reversalStatusKey(linkId, mirrorTopic))
       const progress = { request, paused, sealedOffsets, withdrawn, abortedTransactions, windowMs }
       const admitsWriters = isOrdinaryLog(state) && record.reversal.writers !== 'refused'
-      const more = { admitsWriters, isHurried: hurried, reason: record.reason ?? '' }
+      const isUnfenced = record.reversal.isUnfenced === true
+      const more = { admitsWriters, isUnfenced, isHurried: hurried, reason: record.reason ?? '' }
       records.set(key, reversalStatusRecord({ ...of, stateEpoch, ...progress, ...more }))
     }
     const { sourceClusterId, sourceTopicId, stopPoints } = record

@@ -8,7 +8,7 @@ import { cutEndingFields } from './cut-record.ts'
 import { failoverFields, recoveryChoiceFields, splitWriterFields } from './failover-record.ts'
 import { failoverReportFields } from './failover-report-record.ts'
 import { milestoneFields, milestonesIn } from './mirror-history.ts'
-import type { MirrorRecord } from './mirror-record.ts'
+import type { MirrorRecord, ReversalRecord } from './mirror-record.ts'
 import { mirrorTopicTable } from './mirror-topic-state.ts'
 import {
   known,
@@ -103,6 +103,7 @@ const table = message({
         hurried: bool({ versions: '6+' }),
         plan: string({ versions: '6+' }),
         givenUp: optionalString({ versions: '6+' }),
+        isUnfenced: bool({ tag: 0 }),
       }),
       { versions: '5+' },
     ),
@@ -194,10 +195,7 @@ export function decodeMirrorRecord(
       stoppingAction === undefined
         ? undefined
         : { action: known('stop action', ['failover', 'promote'], stoppingAction), ...stopping },
-    reversal: reversal && {
-      ...reversal,
-      writers: known('state of writers', ['admitted', 'leaving', 'refused'], reversal.writers),
-    },
+    reversal: reversal && storedReversal(reversal),
     stopPoints: value.stopPoints.map(({ splitWriters, hasUnknownWriters, abortedFrom, logStartOffset, ...point }) => ({
       ...point,
       ...(logStartOffset !== undefined && { logStartOffset }),
@@ -226,6 +224,14 @@ export function decodeMirrorRecord(
     ...(convertedMs.length > 0 && { convertedMs: Number(convertedMs[0]) }),
   }
 }
+
+type StoredReversal = NonNullable<ReturnType<typeof table.decode>['reversal']>
+
+const storedReversal = ({ writers, isUnfenced, ...reversal }: StoredReversal): ReversalRecord => ({
+  ...reversal,
+  writers: known('state of writers', ['admitted', 'leaving', 'refused'], writers),
+  ...(isUnfenced && { isUnfenced }),
+})
 
 function storedState(text: string): MirrorState {
   if (!Object.hasOwn(mirrorTopicTable, text) || text === 'none') throw new RangeError(`unknown mirror state ${text}`)

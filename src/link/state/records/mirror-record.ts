@@ -148,6 +148,8 @@ export interface ReversalRecord {
   readonly windowMs: number | undefined
   /** At the old source, if other brokers lead it: whether they still accept client writes. */
   readonly writers: ReversalWriters
+  /** At the old source: its write fence does not stop every producer. */
+  readonly isUnfenced?: true
   /** At the mirror: a failover was requested, so it takes over with what it has as soon as the source has closed. */
   readonly hurried: boolean
   /** At the old source: the destination's plan to release the topic unchanged. */

@@ -21,7 +21,9 @@ export async function sealAgain(parts: ReversalParts, record: MirrorRecord): Pro
     sealedOffsets,
     ends,
   })
-  await noteReversal(parts, topicOf(record), { sealedOffsets: ends })
+  // In client mode, the source had no open transaction when it was sealed. A super user has thus passed the fence.
+  const isUnfenced = takeoverOf(parts).adoption !== undefined
+  await noteReversal(parts, topicOf(record), { sealedOffsets: ends, ...(isUnfenced && { isUnfenced }) })
 }
 
 /** True if the log ends at the mirror's stop offset. Truncates markers beyond that offset, but never records. */

@@ -26,7 +26,10 @@ export async function advanceMirror(
   const id = topicOf(record)
   const source = peerReversal(contents, record)
   if (!reversal || source?.withdrawn) return
-  if (state !== 'PENDING_SYNCHRONIZE' || held) return
+  if (held) return
+  const producer = await unstoppedProducer(parts, contents, record)
+  if (producer !== undefined) return await report(parts, id, producer)
+  if (state !== 'PENDING_SYNCHRONIZE') return
   if (!source) return await report(parts, id, waitingFor(contents, record))
   const { sealedOffsets, reason } = source
   if (sealedOffsets.length === 0)
@@ -45,6 +48,20 @@ export async function advanceMirror(
   const event = { event: 'caughtUp', reason: 'caught up with the source' } as const
   await changes.transition(id, event, next => ({ ...next, together: [...new Set([...next.together, ...together])] }))
   parts.promote()
+}
+
+/**
+ * Why the mirror must not take over from a source whose write fence does not hold. That source would still acknowledge
+ * the next record of a slow producer, and the new primary would never get it.
+ */
+export async function unstoppedProducer(
+  { activity, source }: Pick<ReversalParts, 'activity' | 'source'>,
+  contents: StatusContents,
+  record: MirrorRecord,
+): Promise<string | undefined> {
+  if (!peerReversal(contents, record)?.isUnfenced) return undefined
+  const producer = await activity.recentProducer(record, source)
+  return producer && `stop the producers, because the remote cluster cannot block them: ${producer}`
 }
 
 const pausedHere = ({ runtime }: ReversalParts, { linkId }: MirrorRecord): string =>

@@ -55,7 +55,9 @@ export async function refuseWriters(
   }
   if (writers === 'leaving') {
     await takeoverOf(parts).transfer?.blockWrites(topicId)
-    await noteReversal(parts, id, { writers: 'refused' })
+    // A node that leads the topic rejects every producer. In client mode, only the fence's ACLs can.
+    const isUnfenced = takeoverOf(parts).adoption && destination.fence?.weakness(record.mirrorTopic) !== undefined
+    await noteReversal(parts, id, { writers: 'refused', ...(isUnfenced && { isUnfenced }) })
   }
   if (waitsFor !== undefined) {
     await report(parts, id, `writes are blocked; ${waitsFor}`)

@@ -10,6 +10,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { MirrorRecord, ReversalRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import type { SettledParts } from '../groups/settle-groups.ts'
+import type { SourceActivity } from '../topics/source-activity.ts'
 
 export type ReversalNeeds = Pick<
   EngineParts,
@@ -31,6 +32,7 @@ export type ReversalNeeds = Pick<
 export interface ReversalParts extends ReversalNeeds, Pick<SettledParts, 'runtime'> {
   readonly link: LinkRecord
   readonly source: SourceCluster
+  readonly activity: Pick<SourceActivity, 'recentProducer'>
   /** Starts the promotion task, after a mirror has caught up and become PENDING_STOPPED. */
   readonly promote: () => void
 }

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sampleMirror } from '../../fakes/sample-records.ts'
-import type { MirrorLog } from '../../ports/index.ts'
+import type { MirrorLog, SourceCluster } from '../../ports/index.ts'
 import type { SourceStatusView } from '../../remote/status/source-chain.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import { decodeStatusRecord, reversalStatusRecord } from '../../remote/status/status-codec.ts'
@@ -34,8 +34,11 @@ function view({ withdrawn = false } = {}): SourceStatusView {
 }
 
 /** What was read last, and what is published now. */
-const statusOf = (latest: SourceStatusView, newest: SourceStatusView) =>
-  ({ latest, recent: async () => latest, newest: async () => newest }) as unknown as SourceStatus
+const statusOf = (latest: SourceStatusView, newest: SourceStatusView) => ({
+  status: { latest, recent: async () => latest, newest: async () => newest } as unknown as SourceStatus,
+  source: {} as SourceCluster,
+  activity: { recentProducer: async () => undefined },
+})
 
 test('it is asked anew whether the source is still closed; without an answer nothing is taken over', async () => {
   const checks: MirrorCheck[] = [

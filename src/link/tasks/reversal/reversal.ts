@@ -28,6 +28,7 @@ import {
   isFollowedSoon,
   isReversing,
   noteFollowed,
+  unstoppedProducer,
 } from './mirror-side.ts'
 import { peerProblem, type ReversalNeeds, type ReversalParts, report, topicOf } from './reversal-parts.ts'
 import { advanceSource, followPeer } from './source-side.ts'
@@ -44,6 +45,7 @@ export interface ReversedLink {
   readonly linkId: Uuid
   readonly source: SourceCluster
   readonly status: SourceStatus
+  readonly activity: ReversalParts['activity']
   readonly configs: LinkConfigs
   sides(): PrimarySides
   task(name: TaskName): SyncTask | undefined
@@ -59,6 +61,7 @@ export async function reverseMirrors(engine: ReversalNeeds, of: ReversedLink): P
     ...engine,
     link,
     source,
+    activity: of.activity,
     promote: () => of.task('Promotion')?.start(),
     runtime: () => of,
   }
@@ -132,9 +135,14 @@ async function reportError(parts: ReversalParts, { linkId, mirrorTopic, topicId 
     await report(parts, { linkId, mirrorTopic, topicId }, reason)
 }
 
-/** Rereads the peer's status before a promote is decided, to confirm that each source is still sealed. */
-export async function confirmsReversals(status: SourceStatus, checks: readonly MirrorCheck[]): Promise<boolean> {
+/** Rereads the peer's status before a promote is decided, to confirm that each source is still sealed and quiet. */
+export async function confirmsReversals(
+  link: Pick<ReversedLink, 'status' | 'source' | 'activity'>,
+  checks: readonly MirrorCheck[],
+): Promise<boolean> {
   if (checks.every(({ record }) => record.reversal === undefined)) return true
-  const view = await status.newest()
-  return confirmsReversal(view.kind === 'read' ? view.contents : undefined, checks)
+  const view = await link.status.newest()
+  if (view.kind !== 'read' || !confirmsReversal(view.contents, checks)) return false
+  const producers = await mapAll(checks, ({ record }) => unstoppedProducer(link, view.contents, record))
+  return producers.every(producer => producer === undefined)
 }

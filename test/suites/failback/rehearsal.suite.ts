@@ -1,0 +1,153 @@
+/**
+ * An operator rehearses with `switchover`, `failover` and `failback`. The standby began at `latest`, and the client-mode
+ * cluster has no write fence. No command may delete or strand a record. The tests of a pair run in order.
+ */
+import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fakeTerminal } from '../../../src/cli/fakes/fake-terminal.ts'
+import { Program } from '../../../src/cli/program.ts'
+import { diagnosing } from '../../support/client-mode/client-fixture.ts'
+import { eventually } from '../../support/eventually.ts'
+import { rangesOf } from '../../support/managed/service-site.ts'
+import { skipWithout } from '../../support/requirements.ts'
+import { verifyMirrors } from '../../support/scenarios/verification.ts'
+import { LINK, type Region } from '../../support/switchback/region.ts'
+import { type RegionPair, startRegionPair } from '../../support/switchback/region-pair.ts'
+import { WAIT } from '../../support/switchback/switchback.ts'
+
+const HISTORY = 1000
+const AT_LATEST = { 'mirror.start.offset.spec': 'latest' }
+/** Longer than the quiet period after which a client-mode source seals its topic. */
+const WRITE_INTERVAL_MS = 8000
+
+for (const mode of ['standalone', 'joined'] as const)
+  describe(`client mode and ${mode} mode`, { skip: skipWithout('java') }, () => {
+    let pair: RegionPair
+    let home: string
+    const diagnosed = diagnosing(() => pair)
+
+    async function attempt(line: string): Promise<{ readonly code: number; readonly output: string }> {
+      const terminal = fakeTerminal({})
+      const code = await new Program({ terminal, env: { HOME: home } }, '0').run(line.split(' '))
+      return { code, output: `${terminal.written.out}\n${terminal.written.err}`.replace(/\s+/g, ' ') }
+    }
+
+    async function run(line: string): Promise<void> {
+      const { code, output } = await attempt(line)
+      strictEqual(code, 0, `lockstep ${line}\n${output}`)
+    }
+
+    /** The dry run includes the drill. */
+    async function switchTo({ name }: Region): Promise<void> {
+      await eventually(() => run(`switchover --to ${name} --dry-run`), { ...WAIT, intervalMs: 1000 })
+      await run(`switchover --to ${name} --force`)
+    }
+
+    const failBack = ({ name }: Region): Promise<void> =>
+      run(`failback --force --standby ${name} --export-dir ${join(home, 'stranded')}`)
+
+    async function mirrorAtLatest(topic: string, primary: Region, standby: Region): Promise<void> {
+      await primary.admin.createTopic(topic)
+      await primary.admin.produce(topic, { generate: { count: HISTORY } })
+      await standby.link.mirror(topic)
+      await assertStarts(topic, { primary, standby }, [0, HISTORY])
+    }
+
+    /** A new record passes the link first, so the standby has seen the primary's log start offset. */
+    async function assertStarts(
+      topic: string,
+      { primary, standby }: Record<'primary' | 'standby', Region>,
+      starts: readonly number[],
+    ): Promise<void> {
+      const end = Number((await primary.admin.produce(topic, { generate: { count: 3 } })).last[0]) + 1
+      await eventually(async () => {
+        const ranges = await Promise.all([primary, standby].map(({ admin }) => rangesOf(admin, topic)))
+        deepStrictEqual(
+          ranges,
+          starts.map(start => [[start, end]]),
+        )
+        strictEqual((await verifyMirrors(standby.node, LINK, [topic])).outcome, 'EQUAL')
+      }, WAIT)
+    }
+
+    before(
+      diagnosed(async () => {
+        home = await mkdtemp(join(tmpdir(), 'lockstep-rehearsal-'))
+        pair = await startRegionPair({
+          east: { nodeProperties: { 'lockstep.client.acl.fence.enable': 'false' } },
+          west: { mode },
+          syncsAcls: false,
+          linkConfigs: { east: AT_LATEST, west: AT_LATEST },
+        })
+        await run(`context create west --url ${pair.west.node.rest.origin}`)
+        await run(`context create east --url ${pair.east.node.rest.origin} --peer west`)
+      }),
+    )
+    after(async () => {
+      await pair?.close()
+      await rm(home, { recursive: true, force: true })
+    })
+
+    const steps: Readonly<Record<string, (pair: RegionPair) => Promise<void>>> = {
+      async 'a switchover waits for a slow producer that no fence stops, and keeps the history'({ east, west }) {
+        await mirrorAtLatest('orders', east, west)
+        await eventually(() => run('switchover --to west --dry-run'), { ...WAIT, intervalMs: 1000 })
+        const write = () => east.admin.produce('orders', { records: [{ value: 'slow' }] })
+        await write()
+        await delay(WRITE_INTERVAL_MS)
+        await write()
+        const switched = attempt('switchover --to west --force')
+        for (let count = 0; count < 2; count++) {
+          await delay(WRITE_INTERVAL_MS)
+          await write()
+        }
+        const waiting = /stop the producers, because the remote cluster cannot block them/
+        await eventually(async () => match((await west.link.describe('orders')).reason ?? '', waiting))
+        const { code, output } = await switched
+        strictEqual(code, 0, output)
+        deepStrictEqual(await rangesOf(west.admin, 'orders'), [[HISTORY, HISTORY + 7]])
+        await assertStarts('orders', { primary: west, standby: east }, [HISTORY, 0])
+      },
+
+      async 'a switch back keeps the history of the other cluster, and misses no record'({ east, west }) {
+        await mirrorAtLatest('payments', west, east)
+        await switchTo(east)
+        await assertStarts('orders', { primary: east, standby: west }, [0, HISTORY])
+        await assertStarts('payments', { primary: east, standby: west }, [HISTORY, 0])
+        await eventually(() => run('drill --context west'), { ...WAIT, intervalMs: 1000 })
+      },
+
+      async 'a failback keeps the history, and a later purge deletes it'({ east, west }) {
+        await west.link.failOver(['orders', 'payments'])
+        await failBack(east)
+        await assertStarts('orders', { primary: west, standby: east }, [HISTORY, 0])
+        await west.admin.deleteRecords('orders', { 0: HISTORY + 3 })
+        await assertStarts('orders', { primary: west, standby: east }, [HISTORY + 3, HISTORY + 3])
+      },
+
+      async 'a failback exports a record that the old primary has acknowledged as a mirror'({ east, west }) {
+        await east.admin.produce('orders', { records: [{ value: 'only in the east' }] })
+        await east.link.waitForStatus('orders', 'FAILED')
+        await west.admin.produce('orders', { generate: { count: 3 } })
+        await eventually(async () => {
+          const { output } = await attempt('status')
+          match(output, /To export them and mirror the topic again.*lockstep failback/)
+          doesNotMatch(output, /delete/i)
+        }, WAIT)
+        await failBack(east)
+        const [file, ...others] = globSync(join(home, 'stranded/*/*/*.log'))
+        ok(file && others.length === 0 && readFileSync(file).includes('only in the east'))
+        await assertStarts('orders', { primary: west, standby: east }, [HISTORY + 3, HISTORY + 3])
+      },
+    }
+    for (const [name, step] of Object.entries(steps))
+      test(
+        name,
+        diagnosed(() => step(pair)),
+      )
+  })
