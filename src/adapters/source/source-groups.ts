@@ -21,19 +21,23 @@ import { type BrokerCall, mergingNames, type NamesCall, perBroker } from '../../
 import { sourceErrorOf } from '../../kafka/client/source-error-of.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { DescribeShareGroupOffsetsApi } from '../../kafka/protocol/messages/90-describe-share-group-offsets.ts'
-import type {
-  GroupOffset,
-  GroupPartitions,
+import {
+  type GroupOffset,
+  type GroupPartitions,
   SourceError,
-  SourceGroupListing,
-  SourceGroupOffsets,
-  StableGroupOffsets,
+  type SourceGroupListing,
+  type SourceGroupOffsets,
+  type StableGroupOffsets,
 } from '../../link/ports/index.ts'
 import { GroupLister, type GroupListerParts } from './group-listing.ts'
+import { readShareStarts } from './share-starts.ts'
+
+const SHARE_STATE_TOPIC = '__share_group_state'
 
 type ReadOffsets = BrokerCall<string, PartitionOffset[]>
 
 export class SourceGroups {
+  readonly #client: KafkaClient
   readonly #pool: BrokerPool
   readonly #lister: GroupLister
   readonly #list: NamesCall<SourceGroupListing>
@@ -43,7 +47,9 @@ export class SourceGroups {
   readonly #shareStarts: ReadOffsets
   readonly #members: BrokerCall<string, GroupMembership>
 
-  constructor({ pool, connections }: KafkaClient, clock: Clock) {
+  constructor(client: KafkaClient, clock: Clock) {
+    const { pool, connections } = client
+    this.#client = client
     this.#pool = pool
     const find: NamesCall<Coordinators> = (ids, signal) =>
       pool.sendToAny(to => findCoordinators(to, ids, { signal }), signal)
@@ -100,7 +106,34 @@ export class SourceGroups {
   /** Undefined if the source does not serve DescribeShareGroupOffsets. */
   async shareOffsets(groupIds: readonly string[], signal: AbortSignal): Promise<SourceGroupOffsets | undefined> {
     const version = await this.#pool.sendToAny(async to => to.versionFor(DescribeShareGroupOffsetsApi.key), signal)
-    return version === undefined ? undefined : await this.#read(this.#shareStarts, groupIds, signal)
+    if (version === undefined) return undefined
+    const query = { spec: 'latest', isolation: 'read_uncommitted', signal } as const
+    const unknown = new Map<string, PartitionOffset[]>()
+    let offline: Promise<boolean> | undefined
+    const read: ReadOffsets = async (brokerId, groupId) => {
+      const starts = await readShareStarts({
+        describe: () => this.#shareStarts(brokerId, groupId),
+        highWatermark: async (topic, partition) =>
+          (await this.#client.listOffsets(topic, [partition], query)).get(partition),
+      })
+      const unset = starts.filter(({ offset, errorCode }) => offset < 0 && errorCode === ErrorCode.NONE)
+      if (unset.length === 0) return starts
+      offline ??= this.#hasOfflineShareCoordinator(signal)
+      const cause = `partitions of ${SHARE_STATE_TOPIC} have no leader at the source`
+      if (await offline) throw new SourceError('retriable', `share group ${groupId} cannot be read, because ${cause}`)
+      unknown.set(groupId, unset)
+      return starts
+    }
+    return { ...(await this.#read(read, groupIds, signal)), unknown }
+  }
+
+  /** False if the link may not describe the topic. It then notices an outage only for the offsets that it has synced. */
+  async #hasOfflineShareCoordinator(signal: AbortSignal): Promise<boolean> {
+    const { topics, brokers } = await this.#pool.metadata([SHARE_STATE_TOPIC], { signal })
+    const found = topics.get(SHARE_STATE_TOPIC)
+    return (
+      found?.kind === 'present' && found.topic.partitions.some(({ leader }) => !brokers.some(({ id }) => id === leader))
+    )
   }
 
   async #read(read: ReadOffsets, groupIds: readonly string[], signal: AbortSignal): Promise<SourceGroupOffsets> {

@@ -76,6 +76,8 @@ export interface PartitionOffset {
   readonly metadata: string
   readonly leaderEpoch: number
   readonly errorCode: number
+  /** Of a share group: the records that it has yet to complete. Negative if unknown, as before Kafka 4.2. */
+  readonly lag?: number
 }
 
 export const hasOffset = ({ offset, errorCode }: PartitionOffset): boolean =>
@@ -171,8 +173,9 @@ export const describeShareGroupOffsets: SharedApi<string, PartitionOffset[]> = {
     return groupId => {
       const { topics } = checked(`DescribeShareGroupOffsets for group ${groupId}`, results.get(groupId))
       return topics.flatMap(({ topicName: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, startOffset, errorCode }) => {
-          return { topic, partition, offset: Number(startOffset), metadata: '', leaderEpoch: -1, errorCode }
+        partitions.map(({ partitionIndex: partition, startOffset, lag, errorCode }) => {
+          const offset = Number(startOffset)
+          return { topic, partition, offset, metadata: '', leaderEpoch: -1, errorCode, lag: Number(lag) }
         }),
       )
     }

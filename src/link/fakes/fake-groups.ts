@@ -140,7 +140,11 @@ export function sourceGroups(source: GroupsOfSource, request: () => void): Sourc
     },
     shareGroupOffsets: async groupIds => {
       request()
-      return source.shareGroups && read(source.shareGroups, groupIds, () => '')
+      if (!source.shareGroups) return undefined
+      const { offsets, failures } = read(source.shareGroups, groupIds, () => '')
+      const where = (test: (start: GroupOffset) => boolean) =>
+        new Map([...offsets].map(([id, starts]) => [id, starts.filter(test)]))
+      return { offsets: where(({ offset }) => offset >= 0), failures, unknown: where(({ offset }) => offset < 0) }
     },
   }
 }

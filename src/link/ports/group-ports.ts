@@ -43,6 +43,11 @@ export interface GroupOffset {
 export interface SourceGroupOffsets {
   readonly offsets: ReadonlyMap<string, readonly GroupOffset[]>
   readonly failures: ReadonlyMap<string, SourceError>
+  /**
+   * By group, the partitions whose missing offset is no evidence of a deletion. Kafka reports a share partition without
+   * a start offset both before its first acknowledgement and while its share coordinator fails.
+   */
+  readonly unknown?: ReadonlyMap<string, readonly Pick<GroupOffset, 'topic' | 'partition'>[]>
 }
 
 export interface GroupPartitions {
@@ -91,7 +96,10 @@ export interface SourceGroups {
   groupMembers(groupId: string, signal?: AbortSignal): Promise<GroupMembership>
   /** Reads with `require_stable`. Undefined if the source is older than Kafka 2.5. */
   stableGroupOffsets(groups: readonly GroupPartitions[], signal?: AbortSignal): Promise<StableGroupOffsets | undefined>
-  /** The start offsets of these share groups (KIP-932). Undefined if the source is older than Kafka 4.1. */
+  /**
+   * The start offsets of these share groups (KIP-932), or the high watermark where a group has lag 0. Undefined if the
+   * source is older than Kafka 4.1.
+   */
   shareGroupOffsets(groupIds: readonly string[], signal?: AbortSignal): Promise<SourceGroupOffsets | undefined>
 }
 

@@ -3,6 +3,7 @@ import type { IdRange } from '../../core/id-ranges.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
+import type { ClearedOffset, ClearedOffsetsRecord } from './records/cleared-offsets-record.ts'
 import type { CutRecord } from './records/cut-record.ts'
 import type { GroupConfigsRecord } from './records/group-configs-record.ts'
 import type { GroupOffsetsRecord, WrittenOffset } from './records/group-offsets-record.ts'
@@ -14,6 +15,7 @@ import type { StateChangeRecord } from './records/record-codec.ts'
 import type { RecoveryRecord } from './records/recovery-record.ts'
 import type { EpochRange, GapState, SourceEpochsRecord } from './records/source-epochs-record.ts'
 import {
+  clearedOffsetsKey,
   commonAclKey,
   cutKey,
   groupConfigsKey,
@@ -43,6 +45,7 @@ export class DesiredState {
   readonly #epochs = new Map<string, SourceEpochsRecord>()
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
   readonly #groupConfigs = new Map<string, GroupConfigsRecord>()
+  readonly #clearedOffsets = new Map<string, ClearedOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
   readonly #commonAcls = new Map<string, OwnedAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
@@ -105,6 +108,10 @@ export class DesiredState {
       case 'group-configs': {
         const { linkId, group } = change.record
         return this.#readable(groupConfigsKey(linkId, group), text => this.#groupConfigs.set(text, change.record))
+      }
+      case 'cleared-offsets': {
+        const { linkId, group } = change.record
+        return this.#readable(clearedOffsetsKey(linkId, group), text => this.#clearedOffsets.set(text, change.record))
       }
       case 'group-offsets': {
         const { linkId, group } = change.record
@@ -219,10 +226,21 @@ export class DesiredState {
     return this.#groupConfigs.get(stateKeyText(groupConfigsKey(linkId, group)))
   }
 
-  groupConfigKeysOf(linkId: Uuid): StateKey[] {
-    return [...this.#groupConfigs.values()]
-      .filter(record => record.linkId === linkId)
-      .map(({ group }) => groupConfigsKey(linkId, group))
+  clearedOffsets(linkId: Uuid, group: string): readonly ClearedOffset[] {
+    return this.#clearedOffsets.get(stateKeyText(clearedOffsetsKey(linkId, group)))?.offsets ?? []
+  }
+
+  groupsClearedBy(linkId: Uuid): string[] {
+    return [...this.#clearedOffsets.values()].flatMap(record => (record.linkId === linkId ? record.group : []))
+  }
+
+  /** The keys of the link's group configs and cleared offsets. */
+  groupDetailKeysOf(linkId: Uuid): StateKey[] {
+    const configs = [...this.#groupConfigs.values()].filter(record => record.linkId === linkId)
+    return [
+      ...configs.map(({ group }) => groupConfigsKey(linkId, group)),
+      ...this.groupsClearedBy(linkId).map(group => clearedOffsetsKey(linkId, group)),
+    ]
   }
 
   recovery(linkId: Uuid): RecoveryRecord | undefined {
@@ -316,6 +334,7 @@ export class DesiredState {
       if (this.#creations.delete(text) && this.#creations.size === 0) this.#creatingLinks.clear()
       this.#groupOffsets.delete(text)
       this.#groupConfigs.delete(text)
+      this.#clearedOffsets.delete(text)
       this.#ownedAcls.delete(text)
       this.#commonAcls.delete(text)
       this.#recoveries.delete(text)

@@ -142,11 +142,54 @@ test('offsets that are deleted at the source are cleared, also across a restart,
   deepEqual([states(fixture), here(fixture, 'billing')], [['SYNCED'], { 'orders/0': 2 }])
 })
 
-test('a final sync clears at once, and only the partitions that the source lacks', async t => {
+test("a promote's final sync clears at once, and only the partitions that the source lacks", async t => {
   const fixture = await synced(t)
   commitAtSource(fixture, 'billing', { 'orders/1': 3 })
-  await alter(fixture, 'failover')
+  await alter(fixture, 'promote')
+  await fixture.clock.advance(2000)
+  await fixture.settle()
   deepEqual(here(fixture, 'billing'), { 'orders/1': 3 })
+})
+
+test('a failover keeps an offset that the failing source has only just stopped reporting', async t => {
+  const fixture = await synced(t)
+  fixture.source.groups.delete('billing')
+  await alter(fixture, 'failover')
+  deepEqual(here(fixture, 'billing'), { 'orders/0': 5 })
+})
+
+const clearedWarning = async (fixture: EngineFixture, validateOnly = true) =>
+  (await alter(fixture, 'failover', validateOnly)).warnings?.find(({ code }) => code === 'GROUP_OFFSETS_CLEARED')
+
+async function cleared(t: TestContext): Promise<EngineFixture> {
+  const fixture = await synced(t)
+  commitAtSource(fixture, 'billing', { 'orders/0': 5, 'orders/1': 3 })
+  await round(fixture)
+  fixture.source.groups.delete('billing')
+  for (let count = 0; count < 2; count++) await round(fixture)
+  deepEqual(here(fixture, 'billing'), {})
+  return fixture
+}
+
+test('a failover lists the cleared offsets that the source does not have again, also after a restart', async t => {
+  const fixture = await cleared(t)
+  commitAtSource(fixture, 'billing', { 'orders/0': 6 })
+  await fixture.start()
+  await round(fixture)
+  match(
+    (await clearedWarning(fixture, false))?.message ?? '',
+    /kafka-consumer-groups .*: "billing" to 3 in partition 1\.$/,
+  )
+})
+
+test('cleared offsets are kept for a week', async t => {
+  const fixture = await cleared(t)
+  const afterDays = async (days: number) => {
+    fixture.clock.skip(days * 86_400_000)
+    await round(fixture)
+    return (await clearedWarning(fixture))?.code
+  }
+  deepEqual([await afterDays(6), await afterDays(1)], ['GROUP_OFFSETS_CLEARED', undefined])
 })
 
 const reasonsToKeep: Readonly<Record<string, (fixture: EngineFixture) => unknown>> = {
@@ -154,6 +197,8 @@ const reasonsToKeep: Readonly<Record<string, (fixture: EngineFixture) => unknown
   'has committed here': ({ cluster }) =>
     cluster.commit('billing', [{ topic: 'orders', partition: 1, offset: 2, metadata: '' }]),
   'has an offline coordinator': ({ source }) => source.offlineGroups.add('billing'),
+  'has a pending commit there': ({ source }) =>
+    Object.assign(source, { pendingCommits: new Map([['billing', ['orders/0']]]) }),
   'has lost its source topic': ({ source }) => source.topics.delete('orders'),
 }
 
@@ -315,5 +360,5 @@ test("a drill's dry run waits for a slow source, and first clears the offsets th
     return (await rows)[0]?.warnings?.map(({ code }) => code)
   }
   ok((await codes(false))?.includes('LAG_OUTDATED'))
-  deepEqual([await codes(true), here(fixture, 'billing')], [[], {}])
+  deepEqual([await codes(true), here(fixture, 'billing')], [['GROUP_OFFSETS_CLEARED'], {}])
 })

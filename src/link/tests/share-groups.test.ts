@@ -90,3 +90,26 @@ test('a promote brings share groups in step first, and names those that it could
   deepEqual(shareStartsHere(fixture, 'workers'), { 'orders/0': 5 })
   await fixture.engine.stop()
 })
+
+// Kafka returns the start offset -1 without an error while a share coordinator is down. The link took that for a
+// deletion and cleared its copies, so that no job was delivered after a failover.
+test('a start offset that the source stops reporting stays, is an error, and holds a promote', async t => {
+  const fixture = await mirroring()
+  t.after(() => fixture.engine.stop())
+  const report = async (starts: Record<string, number>) => {
+    fixture.source.shareGroups?.set('workers', new Map(Object.entries(starts)))
+    for (let count = 0; count < 3; count++) await round(fixture)
+    return [shareTask(fixture)[0], shareStartsHere(fixture, 'workers')]
+  }
+  deepEqual(await report({ 'orders/0': 7, 'orders/1': -1 }), ['ACTIVE', { 'orders/0': 7 }])
+  deepEqual(await report({ 'orders/0': -1, 'orders/1': 2 }), ['IN_ERROR', { 'orders/0': 7, 'orders/1': 2 }])
+  deepEqual(
+    rows(fixture).map(([, , state]) => state),
+    ['STALE', 'SYNCED'],
+  )
+  await fixture.engine.alterMirrors('west', 'promote', { selection: { names: ['orders'] }, validateOnly: false })
+  await round(fixture)
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'PENDING_STOPPED')
+  deepEqual((await report({ 'orders/0': 8 }))[1], { 'orders/0': 8 })
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
+})

@@ -54,7 +54,7 @@ function renamed({ desired }: Context, linkId: Uuid, peerId: Uuid): StateRecord[
     ...groups,
     ...acls,
     ...common,
-    ...desired.groupConfigKeysOf(linkId).map(tombstone),
+    ...desired.groupDetailKeysOf(linkId).map(tombstone),
     tombstone(linkKey(linkId)),
   ]
 }

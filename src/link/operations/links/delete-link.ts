@@ -315,7 +315,7 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
     ...groups,
     ...acls,
     ...common,
-    ...context.desired.groupConfigKeysOf(linkId).map(tombstone),
+    ...context.desired.groupDetailKeysOf(linkId).map(tombstone),
     ...recovery,
     ...cuts,
     tombstone(linkKey(linkId)),

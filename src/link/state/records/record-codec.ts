@@ -2,6 +2,12 @@
 import type { IdRange } from '../../../core/id-ranges.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
+import {
+  type ClearedOffsetsRecord,
+  clearedOffsetsVersion,
+  decodeClearedOffsets,
+  encodeClearedOffsets,
+} from './cleared-offsets-record.ts'
 import { type CutRecord, cutVersion, decodeCut, encodeCut } from './cut-record.ts'
 import {
   decodeGroupConfigs,
@@ -35,8 +41,10 @@ import {
   sourceEpochsVersion,
 } from './source-epochs-record.ts'
 import {
+  CLEARED_OFFSETS_KEY_PREFIX,
   COMMON_ACL_KEY_PREFIX,
   CUT_KEY_PREFIX,
+  clearedOffsetsKey,
   commonAclKey,
   coordinatorKey,
   cutKey,
@@ -68,6 +76,7 @@ export type StateChangeRecord =
   | { readonly kind: 'source-epochs'; readonly record: SourceEpochsRecord }
   | { readonly kind: 'group-offsets'; readonly record: GroupOffsetsRecord }
   | { readonly kind: 'group-configs'; readonly record: GroupConfigsRecord }
+  | { readonly kind: 'cleared-offsets'; readonly record: ClearedOffsetsRecord }
   | { readonly kind: 'owned-acl'; readonly record: OwnedAclRecord }
   | { readonly kind: 'common-acl'; readonly record: OwnedAclRecord }
   /** The link that an unreadable record belongs to must stop acting. */
@@ -104,6 +113,11 @@ export const groupOffsetsStateRecord = (group: GroupOffsetsRecord): StateRecord 
 export function groupConfigsStateRecord(configs: GroupConfigsRecord): StateRecord {
   const key = groupConfigsKey(configs.linkId, configs.group)
   return configs.owned.size > 0 ? record(key, groupConfigsVersion, encodeGroupConfigs(configs)) : tombstone(key)
+}
+
+export function clearedOffsetsStateRecord(cleared: ClearedOffsetsRecord): StateRecord {
+  const key = clearedOffsetsKey(cleared.linkId, cleared.group)
+  return cleared.offsets.length > 0 ? record(key, clearedOffsetsVersion, encodeClearedOffsets(cleared)) : tombstone(key)
 }
 
 export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
@@ -169,6 +183,10 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
       if (key.name.startsWith(GROUP_CONFIGS_KEY_PREFIX)) {
         const group = key.name.slice(GROUP_CONFIGS_KEY_PREFIX.length)
         return { kind: 'group-configs', record: decodeGroupConfigs(body, { linkId: key.scope, group }) }
+      }
+      if (key.name.startsWith(CLEARED_OFFSETS_KEY_PREFIX)) {
+        const group = key.name.slice(CLEARED_OFFSETS_KEY_PREFIX.length)
+        return { kind: 'cleared-offsets', record: decodeClearedOffsets(body, { linkId: key.scope, group }) }
       }
       if (key.name.startsWith(CUT_KEY_PREFIX))
         return {

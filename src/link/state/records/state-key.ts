@@ -105,5 +105,13 @@ export const groupConfigsKey = (linkId: Uuid, group: string): StateKey => ({
   name: GROUP_CONFIGS_KEY_PREFIX + group,
 })
 
+export const CLEARED_OFFSETS_KEY_PREFIX = 'cleared-offsets/'
+
+export const clearedOffsetsKey = (linkId: Uuid, group: string): StateKey => ({
+  ...coordinatorKey,
+  scope: linkId,
+  name: CLEARED_OFFSETS_KEY_PREFIX + group,
+})
+
 /** The key as text, for maps and messages. */
 export const stateKeyText = (key: StateKey): string => `${key.kind}/${key.scope}/${key.name}/${key.partition}`

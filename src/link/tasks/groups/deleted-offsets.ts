@@ -6,12 +6,13 @@
 import { abortable } from '../../../core/async/abort.ts'
 import { checkRemoval } from '../../../core/vocabulary/evidence.ts'
 import { isSelectedFor } from '../../config/name-filters.ts'
-import type { GroupOffset } from '../../ports/group-ports.ts'
+import type { GroupOffset, GroupPartitions } from '../../ports/group-ports.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import { groupOffsetsStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../group-waves.ts'
+import { keepClearedOffsets } from './cleared-offsets.ts'
 import type { GroupsToSyncParts } from './groups-to-sync.ts'
 import { placeText } from './plan-group.ts'
 import { isSyncedBack } from './standby-commits.ts'
@@ -46,19 +47,27 @@ export async function clearDeletedOffsets(
   unbacked: ReadonlyMap<string, readonly WrittenOffset[]>,
 ): Promise<void> {
   const { kind, source, groupPrefix, signal } = parts
-  const groups: string[] = []
+  const remoteNames = new Map(topics.topics.map(({ remoteTopic, topic }) => [topic, remoteTopic]))
+  const groups: GroupPartitions[] = []
   await inWaves([...unbacked], async ([group, offsets]) => {
-    if ((await unusedCopies(parts, group, offsets)).length > 0) groups.push(group.slice(groupPrefix.length))
+    if ((await unusedCopies(parts, group, offsets)).length === 0) return
+    const named = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
+      topic: remoteNames.get(topic) ?? topic,
+      partitions: ofTopic.map(({ partition }) => partition),
+    }))
+    groups.push({ groupId: group.slice(groupPrefix.length), topics: named })
   })
   if (groups.length === 0) return
-  const found = await kind.atSource(source, groups, signal)
+  const found = await kind.byPartition(source, groups, signal)
   // The offsets of a topic also vanish when it is deleted, or when the link may no longer describe it.
   const { names } = await topics.confirmed()
   const localNames = new Map(topics.topics.map(({ remoteTopic, topic }) => [remoteTopic, topic]))
   await inWaves([...(found?.offsets ?? [])], ([sourceGroup, commits]) => {
     const group = `${groupPrefix}${sourceGroup}`
     const present = new Set(
-      commits.map(({ topic, partition }) => placeText({ topic: localNames.get(topic) ?? '', partition })),
+      [...commits, ...(found?.unknown?.get(sourceGroup) ?? [])].map(({ topic, partition }) =>
+        placeText({ topic: localNames.get(topic) ?? '', partition }),
+      ),
     )
     const deleted = (unbacked.get(group) ?? []).filter(own => names.has(own.topic) && !present.has(placeText(own)))
     return parts.states.turns.run(group, () => clear(parts, topics, { group, deleted }))
@@ -100,6 +109,7 @@ async function clear(
   if (copies.length === 0) return
   const recorded = desired.groupOffsets(linkId, group).filter(own => own.wasAtSource)
   checkRemoval('offset', copies.map(offsetText), { reason: 'ownership_record', recorded: recorded.map(offsetText) })
+  await keepClearedOffsets(parts, group, copies)
   const result = await kind.write(
     admin(),
     group,

@@ -3,6 +3,7 @@ import { abortable } from '../../../core/async/abort.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import { groupOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../group-waves.ts'
+import { forgetClearedOffsets } from './cleared-offsets.ts'
 import { groupKinds } from './group-kinds.ts'
 import { placeText } from './plan-group.ts'
 import type { WriteGroupParts } from './write-group.ts'
@@ -10,11 +11,12 @@ import type { WriteGroupParts } from './write-group.ts'
 /** Each check reads every such group, and offsets usually expire after a week. */
 export const expiryCheckPeriodMs = 3_600_000
 
-type Parts = Pick<WriteGroupParts, 'desired' | 'destination' | 'linkChanges' | 'linkId' | 'states' | 'signal'>
+type Parts = Pick<WriteGroupParts, 'desired' | 'destination' | 'linkChanges' | 'linkId' | 'states' | 'signal' | 'clock'>
 
 /** A record must outlast the offsets that it lists. Otherwise the link would take them for those of a local client. */
 export async function forgetExpiredGroups(parts: Parts): Promise<void> {
   const { desired, destination, linkChanges, linkId, states, signal } = parts
+  await forgetClearedOffsets(parts)
   const isSynced = (group: string): boolean => states.rowsOf(group).length > 0
   // A record does not say which kind of group it belongs to.
   const kinds = groupKinds.filter(kind => kind.missingHere(destination) === undefined)

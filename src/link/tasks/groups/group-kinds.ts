@@ -9,6 +9,7 @@ import {
   type DestinationGroup,
   type GroupCommit,
   type GroupOffset,
+  type GroupPartitions,
   isShareGroup,
   type SourceCluster,
   type SourceGroup,
@@ -28,16 +29,34 @@ export interface GroupKind {
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<SourceGroupOffsets | undefined>
+  /** The read that must confirm a deletion. A partition is absent only if it is in neither `offsets` nor `unknown`. */
+  byPartition(
+    source: SourceCluster,
+    groups: readonly GroupPartitions[],
+    signal: AbortSignal,
+  ): Promise<SourceGroupOffsets | undefined>
   allHere(destination: Destination): Promise<readonly string[]>
   here(destination: Destination, group: string): Promise<DestinationGroup>
   write(admin: DestinationAdmin, group: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
 }
+
+const idsOf = (groups: readonly GroupPartitions[]): string[] => groups.map(({ groupId }) => groupId)
 
 export const consumerGroupKind: GroupKind = {
   expires: true,
   keeps: commitsOffsets,
   missingHere: () => undefined,
   atSource: (source, groupIds, signal) => source.groupOffsets(groupIds, signal),
+  // A read of all topics omits a partition whose commit is not replicated yet, or belongs to an open transaction.
+  async byPartition(source, groups, signal) {
+    const found = await source.stableGroupOffsets(groups, signal)
+    if (!found) return await source.groupOffsets(idsOf(groups), signal)
+    const unknown = found.pending.map(({ groupId, topics }) => {
+      const places = topics.flatMap(({ topic, partitions }) => partitions.map(partition => ({ topic, partition })))
+      return [groupId, places] as const
+    })
+    return { ...found, unknown: new Map(unknown) }
+  },
   allHere: ({ groups }) => groups.groupIds(),
   here: ({ groups }, group) => groups.offsets(group),
   write: (admin, group, offsets) => admin.commitGroupOffsets(group, offsets),
@@ -48,6 +67,7 @@ export const shareGroupKind: GroupKind = {
   keeps: isShareGroup,
   missingHere: ({ shareGroups }) => (shareGroups ? undefined : 'This cluster has no share groups.'),
   atSource: (source, groupIds, signal) => source.shareGroupOffsets(groupIds, signal),
+  byPartition: (source, groups, signal) => source.shareGroupOffsets(idsOf(groups), signal),
   allHere: async ({ shareGroups }) => (await shareGroups?.groupIds()) ?? [],
   here: async ({ shareGroups }, group) =>
     (await shareGroups?.offsets(group)) ?? { kind: 'retriable', message: 'this cluster has no share groups' },

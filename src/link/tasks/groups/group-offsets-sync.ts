@@ -46,6 +46,9 @@ function unstableErrors(
   })
 }
 
+/** A source that is failing can report no offset for a group that has one, so a failover keeps the last synced offset. */
+const NO_OFFSET_NOW = 'the source reported no offset during the failover'
+
 /** One round over the groups of these topics. Every known row ends up renewed, removed, or marked with a problem. */
 export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedTopics): Promise<readonly TaskError[]> {
   const { states, kind, filters } = parts
@@ -103,16 +106,17 @@ export async function syncGroupOffsets(parts: GroupOffsetsParts, topics: SyncedT
   noteRound(!found.lacksGroups && writeProblems.size === 0)
   const deleted: GroupOffsetStatus[] = []
   for (const row of outdated()) {
-    const problem = found.problemOf(row) ?? writeProblems.get(row.group)
+    const problem = found.problemOf(row) ?? writeProblems.get(row.group) ?? (isFailover ? NO_OFFSET_NOW : undefined)
     if (problem !== undefined) states.set({ ...row, readProblem: `the last sync failed: ${problem}` })
     else if (topics.isSynced(row.topic, row.partition)) deleted.push(row)
   }
   // A broker can still describe a topic whose deletion has just removed its offsets, so a periodic round waits for the next.
   const earlier = parts.stable ? undefined : unbackedOffsets(parts, topics)
   await inWaves([...Map.groupBy(deleted, row => row.group)], ([group, rows]) => release(parts, group, rows))
-  await clearDeletedOffsets(parts, topics, earlier ?? unbackedOffsets(parts, topics)).catch(error =>
-    errors.push(taskErrorOf(error)),
-  )
+  if (!isFailover)
+    await clearDeletedOffsets(parts, topics, earlier ?? unbackedOffsets(parts, topics)).catch(error =>
+      errors.push(taskErrorOf(error)),
+    )
   return [...withGroupTopics(errors, found.groups), ...unstableErrors(parts, topics, found.unstable)]
 }
 

@@ -7,9 +7,9 @@ import type { Destination, GroupOffset, MirrorLogState, SourceCluster, SourceGro
 import { taskErrorOf } from '../sync-task.ts'
 import type { FirstCommits } from './first-commits.ts'
 import { type GroupKind, shareGroupKind } from './group-kinds.ts'
-import type { GroupSyncStates } from './group-sync-states.ts'
+import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
 import { listSourceGroups } from './list-source-groups.ts'
-import { clampedOffset, type SourceCommit, type WantedOffset } from './plan-group.ts'
+import { clampedOffset, placeText, type SourceCommit, type WantedOffset } from './plan-group.ts'
 import { readStableOffsets, type StableOffsets, type StableRead } from './stable-offsets.ts'
 import type { SyncedTopic, SyncedTopics } from './synced-topics.ts'
 import type { GroupToSync } from './write-group.ts'
@@ -40,7 +40,7 @@ interface FoundGroups extends Partial<Pick<StableOffsets, 'unstable' | 'unverifi
   /** True if a selected group could not be listed or read. */
   readonly lacksGroups: boolean
   /** Why a group's offsets in a topic are unknown. If there is no problem, an absent offset does not exist. */
-  problemOf(row: { readonly sourceGroup: string; readonly topic: string }): string | undefined
+  problemOf(row: Pick<GroupOffsetStatus, 'sourceGroup' | 'topic' | 'partition'>): string | undefined
 }
 
 interface GroupsQuery {
@@ -97,25 +97,53 @@ export async function groupsToSync(
   const groups = [...found.offsets].map(([sourceGroup, committed]) =>
     toSync(parts, { sourceGroup, committed, byRemoteName, logs, read, firstCommits, topicType: of.topicType }),
   )
+  const lost = lostStarts(parts, of, found)
   return {
     groups: groups.filter(({ wanted, waiting }) => wanted.length + waiting.length > 0),
     errors: [
       ...[...(problem ? [problem] : []), ...found.failures.values()].map(failure => taskErrorOf(failure)),
       ...confirmed.errors,
       ...failed.values(),
+      ...lost.values(),
     ],
     isMissing: false,
-    lacksGroups: problem !== undefined || found.failures.size > 0,
+    lacksGroups: problem !== undefined || found.failures.size > 0 || lost.size > 0,
     ...(stable && { unstable: stable.unstable, unverified: stable.unverified }),
-    problemOf: ({ sourceGroup, topic }) =>
+    problemOf: ({ sourceGroup, topic, partition }) =>
       confirmed.names.has(topic)
         ? (
             found.failures.get(sourceGroup) ??
             failed.get(topic) ??
+            lost.get(`${sourceGroup} ${placeText({ topic, partition })}`) ??
             (found.offsets.has(sourceGroup) ? undefined : problem)
           )?.message
         : 'the source topic was deleted or recreated, or cannot be described',
   }
+}
+
+/**
+ * The errors for the synced partitions whose start offset has become unknown, by source group and place here. The source
+ * does not report a partition at all if its offset was deleted.
+ */
+function lostStarts(
+  { states, groupPrefix }: GroupsToSyncParts,
+  { topics, topicType }: SyncedTopics,
+  { unknown }: SourceGroupOffsets,
+): Map<string, TaskError> {
+  const errors = new Map<string, TaskError>()
+  if (!unknown || topicType !== 'LOCAL_MIRROR') return errors
+  const names = new Map(topics.map(({ remoteTopic, topic }) => [remoteTopic, topic]))
+  for (const [sourceGroup, places] of unknown)
+    for (const { topic: remoteTopic, partition } of places) {
+      const [group, topic] = [`${groupPrefix}${sourceGroup}`, names.get(remoteTopic)]
+      if (topic === undefined || !states.of(group, placeText({ topic, partition }))) continue
+      const message =
+        `share group ${sourceGroup}: the source does not report its start offset in ${remoteTopic}-${partition}. ` +
+        'Start the share coordinator there. If the group was recreated, set that offset with kafka-share-groups'
+      const error: TaskError = { code: 'INTERNAL_ERROR', message, group, localTopics: [topic] }
+      errors.set(`${sourceGroup} ${placeText({ topic, partition })}`, error)
+    }
+  return errors
 }
 
 /** Log states by topic here and partition. */

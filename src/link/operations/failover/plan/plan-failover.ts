@@ -10,6 +10,7 @@ import type { FailoverRecord, PlannedPartition, PlannedSet } from '../../../stat
 import type { LinkRecord } from '../../../state/records/link-record.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import type { OffsetPreviews, RecoveryRequest } from '../../../tasks/groups/choose-point.ts'
+import { clearedOffsetWarnings } from '../../../tasks/groups/cleared-offsets.ts'
 import { partitionReportOf } from '../../../views/lag-view.ts'
 import type { AlterMirrorsRequest } from '../../mirrors/mirror-request.ts'
 import { leftBehindByFailover } from '../../mirrors/topics-left-behind.ts'
@@ -73,7 +74,13 @@ export async function planFailover(
   const recovery = await planRecovery(context, linkId, { ...request, previews: sync.previews })
   const setOf = await planSets(context, linkId, request, recovery)
   const unrewound = unrewoundWarnings(context, link, request, recovery)
-  const checks = [unrewound, ...(validateOnly ? [suggestProgressTopics(context, linkId, topics)] : []), ofSchemas]
+  const cleared = clearedOffsetWarnings(context.desired, linkId)
+  const checks = [
+    unrewound,
+    cleared,
+    ...(validateOnly ? [suggestProgressTopics(context, linkId, topics)] : []),
+    ofSchemas,
+  ]
   const uncreated = creations.filter(
     topic => !topics.includes(topic) || (context.desired.mirror(linkId, topic)?.state ?? 'STOPPED') === 'STOPPED',
   )
