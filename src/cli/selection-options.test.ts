@@ -2,7 +2,7 @@
 import { deepStrictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { isSelected, parseNameFilters } from '../link/config/name-filters.ts'
-import { type SelectionOptions, selectionConfigs } from './selection-options.ts'
+import { type SelectionOptions, selectionConfigs, withDefaultGroups } from './selection-options.ts'
 
 const FILTERS = 'auto.create.mirror.topics.filters'
 
@@ -30,6 +30,15 @@ test('an update adds to the filters, and a name that is included again loses its
 test('groups and ACLs turn their syncs on', () => {
   const { configs } = after({ groups: ['*'], syncAcls: true })
   deepStrictEqual([configs.get('consumer.offset.sync.enable'), configs.get('acl.sync.enable')], ['true', 'true'])
+})
+
+test('a new link with topics syncs all groups, unless its options or properties choose', () => {
+  const groupsOf = (options: SelectionOptions, given: Record<string, string> = {}) =>
+    withDefaultGroups(options, new Map(Object.entries(given))).groups
+  const topics = ['orders']
+  deepStrictEqual([groupsOf({ topics }), groupsOf({ topics, excludeGroups: ['audit'] })], [['*'], ['*']])
+  deepStrictEqual([groupsOf({ topics, groups: ['billing'] }), groupsOf({})], [['billing'], undefined])
+  deepStrictEqual(groupsOf({ topics }, { 'consumer.offset.sync.enable': 'false' }), undefined)
 })
 
 test('a regular expression, an empty list and an exclusion from nothing are refused', () => {

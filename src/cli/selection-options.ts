@@ -55,6 +55,13 @@ export function selectionConfigs(options: SelectionOptions, present: ReadonlyMap
   return configs
 }
 
+/** A new link that selects topics syncs all of their groups, unless its options or properties choose otherwise. */
+export function withDefaultGroups(options: SelectionOptions, given: ReadonlyMap<string, string>): SelectionOptions {
+  const [, { enable, filters }] = SYNCS
+  const hasChosen = options.groups !== undefined || given.has(enable) || given.has(filters)
+  return options.topics === undefined || hasChosen ? options : { ...options, groups: ['*'] }
+}
+
 function patternsOf(flag: string, values: readonly string[] = []): NamePattern[] {
   return values.flatMap(value => {
     const names = itemsOf(value)

@@ -14,6 +14,7 @@ import { OtherNodes } from './mirror/other-nodes.ts'
 import { IncidentCounts } from './mirror/partition/partition-metrics.ts'
 import { acceptProposal } from './operations/accept-proposal.ts'
 import { Balancer } from './operations/balance/balancer.ts'
+import { checkGroupSelection } from './operations/comparison/unselected-groups.ts'
 import { Cutovers } from './operations/cutover/cutovers.ts'
 import { resumedGroups } from './operations/cutover/resumed-groups.ts'
 import { failOver } from './operations/failover/failover.ts'
@@ -108,6 +109,7 @@ export class Engine implements api.LinkEngine {
   readonly previewRetention = this.#operation(previewRetention)
   readonly alterOwnRetention = this.#operation(alterOwnRetention)
   readonly ownRetentionKeys = (topic: string) => (this.replayed ? ownRetentionKeys(this.#context, topic) : [])
+  readonly checkGroupSelection = this.#query(checkGroupSelection)
   readonly moveGroup = this.#operation(moveGroup)
   readonly readBatches = this.#operation(readBatches)
   readonly listGroupOffsets = this.#query(groupOffsetViews)

@@ -38,6 +38,7 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
       reason: 'somebody else set it',
     }),
   ]),
+  'GET /links/west/unselected-groups': { losses: [] },
   'POST /links/west/groups/billing:adopt': { group_id: 'billing', adopted_offsets: 1 },
   'GET /links/west/subjects': list([
     {

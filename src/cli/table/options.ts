@@ -49,7 +49,10 @@ const names = (flag: string, text: string): OptionRow => ({
 export const SELECTION: readonly OptionRow[] = [
   names('topics', "mirror these topics automatically: names, prefixes such as 'shop.*', or '*'"),
   names('exclude-topics', 'do not mirror these topics automatically'),
-  names('groups', 'sync the offsets of these groups, written as for --topics'),
+  names(
+    'groups',
+    'sync the offsets of these groups, written as for --topics (default for a new link with --topics: all)',
+  ),
   names('exclude-groups', 'do not sync these groups'),
 ]
 

@@ -462,6 +462,8 @@ export interface LinkEngine {
   listGroupOffsets(link: string): GroupOffsetView[]
   /** Marks SYNCED offsets that this cluster no longer holds as STALE. */
   checkGroupOffsets(link: string): Promise<void>
+  /** Reads which groups of the source would have no offsets here, although no setting excludes them. */
+  checkGroupSelection(link: string): Promise<Warning[]>
   /** The synced groups of the link's last cutover, as this cluster has them now. */
   listCutoverGroups(link: string): Promise<CutoverGroupView[]>
   /** Lets the link overwrite the group's offsets in this cluster. Resolves to the number of offsets. */

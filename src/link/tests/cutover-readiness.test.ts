@@ -48,6 +48,13 @@ test('an offline group coordinator fails the check and the sync task, and a prom
   deepEqual([status(fixture), offsets(fixture)], ['STOPPED', [9, 9, 9]])
 })
 
+/** An offline coordinator may hide a group that no filter matches. */
+const promoteDespiteUnknown = (fixture: EngineFixture) =>
+  during(
+    fixture,
+    fixture.engine.alterMirrors('west', 'promote', { selection, validateOnly: false, accept: ['GROUPS_UNKNOWN'] }),
+  )
+
 const including = (name: string, patternType = 'LITERAL') => ({ name, patternType, filterType: 'INCLUDE' })
 
 /** The link has never synced a group. The coordinator of `unseen` is offline. */
@@ -62,10 +69,11 @@ for (const [which, filters] of [
   ['is not named', [including('online'), including('absent')]],
   ['is excluded', [including('online'), including('unseen'), { ...including('unseen'), filterType: 'EXCLUDE' }]],
 ] as const)
-  test(`with literal filters, the offline coordinator of a group that ${which} blocks nothing`, async () => {
+  test(`with literal filters, the offline coordinator of a group that ${which} is only a loss to accept`, async () => {
     const fixture = await withFilters(filters)
-    equal((await report(fixture)).ready, true)
-    await act(fixture, 'promote')
+    const { ready, of } = await report(fixture)
+    deepEqual([ready, of('groups').match(/^FAILED \w+/gm)], [false, ['FAILED groups']])
+    await promoteDespiteUnknown(fixture)
     await run(fixture, 2)
     deepEqual([status(fixture), offsets(fixture)], ['STOPPED', [undefined, undefined, 9]])
   })
@@ -81,7 +89,7 @@ for (const [when, filter, isUnverified] of [
     const { ready, of } = await report(fixture)
     equal(ready, false)
     match(of('groups'), /^FAILED source: .*a group coordinator is offline/m)
-    await act(fixture, 'promote')
+    await promoteDespiteUnknown(fixture)
     await run(fixture, 5)
     equal(status(fixture), 'PENDING_STOPPED')
     fixture.source.offlineGroups.clear()

@@ -10,6 +10,7 @@ import { responded, runAction } from '../fakes/reversed-peers.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'
 import { Coordinatorship } from '../state/coordinatorship.ts'
 
+const WITHOUT_GROUPS = { 'consumer.offset.sync.enable': 'false' }
 const GRANTS = [
   'ALLOW ann READ TOPIC shop.a',
   'ALLOW ann READ GROUP billing',
@@ -179,7 +180,7 @@ test("the standby keeps its nodes' grants, and the ACLs that the primary has nev
 
 for (const [why, eastHalf] of [
   ['the cluster refuses that', PRIMARY_HALF],
-  ['its half syncs no ACLs', {}],
+  ['its half syncs no ACLs', WITHOUT_GROUPS],
 ] as const)
   test(`a revoked ACL is reported if the standby cannot delete it because ${why}`, async t => {
     const pair = await linked(t, { eastHalf })
@@ -327,7 +328,7 @@ test('an ACL that the peer has never copied does not count as revoked', async t 
   createAcls(pair.west, 'ALLOW analyst READ TOPIC shop.a')
   equal(await pair.warnings(pair.west, 'ACCESS_REVOKED'), '')
 
-  const unsynced = await linked(t, { eastHalf: {}, westHalf: selecting('shop.') })
+  const unsynced = await linked(t, { eastHalf: {}, westHalf: { ...selecting('shop.'), ...WITHOUT_GROUPS } })
   await unsynced.act(unsynced.west, REVERSE)
   equal(await unsynced.warnings(unsynced.east, 'ACCESS_REVOKED'), '')
 })

@@ -167,6 +167,11 @@ export class FakeEngine implements LinkEngine {
     this.describeLink(link)
   }
 
+  async checkGroupSelection(link: string) {
+    this.describeLink(link)
+    return []
+  }
+
   listGroupOffsets(link: string): GroupOffsetView[] {
     this.describeLink(link)
     return this.groupOffsets

@@ -7,7 +7,13 @@ import { fromView, resource } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
-import { AdoptGroupResponse, LinkGroupData, LinkGroupDataList, MoveGroupResponse } from '../schemas/groups.ts'
+import {
+  AdoptGroupResponse,
+  GroupSelectionReport,
+  LinkGroupData,
+  LinkGroupDataList,
+  MoveGroupResponse,
+} from '../schemas/groups.ts'
 
 const operation = operationsOf('links')
 const LINK = '/kafka/v3/clusters/:cluster_id/links/:link_name'
@@ -36,6 +42,21 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
         }),
       )
       return listOf('KafkaLinkGroupDataList', self, data) satisfies LinkGroupDataList
+    },
+  )
+
+  app.get(
+    `${LINK}/unselected-groups`,
+    operation(
+      'Find the groups that read mirrored topics, and that the link neither syncs nor excludes',
+      LinkParams,
+      GroupSelectionReport,
+    ),
+    async request => {
+      admitWhenReady(context, request, [describeCluster])
+      return {
+        losses: await context.engine.checkGroupSelection(request.params.link_name),
+      } satisfies GroupSelectionReport
     },
   )
 

@@ -29,6 +29,12 @@ export type LinkGroupData = Static<typeof LinkGroupData>
 export const LinkGroupDataList = list('KafkaLinkGroupDataList', LinkGroupData)
 export type LinkGroupDataList = Static<typeof LinkGroupDataList>
 
+/** The losses for which a promote, reverse or cutover would be refused. */
+export const GroupSelectionReport = Type.Object({
+  losses: Type.Array(Type.Object({ code: Type.String(), message: Type.String() })),
+})
+export type GroupSelectionReport = Static<typeof GroupSelectionReport>
+
 export const AdoptGroupResponse = Type.Object({ group_id: Type.String(), adopted_offsets: Type.Integer() })
 export type AdoptGroupResponse = Static<typeof AdoptGroupResponse>
 

@@ -2,6 +2,7 @@
 import { counted } from '../../core/counted.ts'
 import { listed } from '../../core/listed.ts'
 import type { NodeData } from '../schemas/clusters.ts'
+import type { GroupSelectionReport } from '../schemas/groups.ts'
 import type { LinkHealthReason } from '../schemas/health.ts'
 import type { LinkData } from '../schemas/links.ts'
 import { linkHealthOf } from './health-text.ts'
@@ -93,6 +94,13 @@ export function causesOf(link: LinkData, nodes: readonly NodeData[]): Cause[] {
   ]
   return worstFirst(withoutEffects(all))
 }
+
+export const groupCausesOf = ({ losses }: GroupSelectionReport): Cause[] =>
+  losses.map(({ code, message }) =>
+    code === 'GROUPS_UNKNOWN'
+      ? { code, protection: 'UNKNOWN', title: 'Groups unknown', message, topics: [] }
+      : { code, protection: 'NOT_PROTECTED', title: 'Groups without offsets at the standby', message, topics: [] },
+  )
 
 export function withoutEffects<Each extends Pick<Cause, 'code'>>(all: readonly Each[]): Each[] {
   const codes = new Set(all.map(({ code }) => code))

@@ -117,6 +117,13 @@ function unknowns(plan: Facts): Finding[] {
       plan.choice.mode === 'client' ? topicsWhere(plan, topic => topic.mayHideTransactions) : [],
       list => `Kafka forgets idle producers, so ${list} may have old transactions, which would need markers.`,
     ),
+    ...about(
+      'INFO',
+      'groups',
+      source.addedGroups ?? [],
+      list =>
+        `The link also syncs ${list}, which read the selected topics. To leave them out, plan again with --exclude-groups.`,
+    ),
     ...when(
       !source.groups,
       'WARNING',

@@ -1,17 +1,21 @@
 /** The head of a link's view: which cluster is the primary, whether it is protected, why not, and the failover. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import type { GroupSelectionReport } from '../../rest/schemas/groups.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import type { SourceTopicDataList } from '../../rest/schemas/source-topics.ts'
 import {
   type Cause,
   causesOf,
+  groupCausesOf,
   isSourceLost,
+  isSourceSound,
   isStandbyStatus,
   type Protection,
   protectionOf,
   standbyCount,
   stoppedCount,
+  worstFirst,
 } from '../../rest/text/protection-text.ts'
 import { ActionDialog } from '../actions/action-dialog.tsx'
 import { call } from '../api/api-client.ts'
@@ -33,13 +37,22 @@ const VERDICTS: Readonly<Record<Protection, { readonly text: string; readonly to
   NOT_PROTECTED: { text: 'Not protected', tone: 'bad' },
 }
 
-/** Each request lists all topics of the other cluster. */
+/** Each request lists all topics or groups of the other cluster. */
 const PEER_REFRESH_MS = 15_000
 
 export function LinkProtection({ link }: { readonly link: LinkData }) {
   // The dialog keeps its topics, and stays open after the last of them has stopped.
   const requested = useSignal<readonly string[] | undefined>(undefined)
-  const causes = causesOf(link, nodes.value)
+  const isFollowing = standbyCount(link) > 0 && isSourceSound(link)
+  const { value: selection } = useLoaded(
+    async signal =>
+      isFollowing
+        ? await call<GroupSelectionReport>('GET', linkPath(link.link_name, 'unselected-groups'), { signal })
+        : { losses: [] },
+    `${link.link_name} ${isFollowing}`,
+    PEER_REFRESH_MS,
+  )
+  const causes = worstFirst([...causesOf(link, nodes.value), ...groupCausesOf(selection.value ?? { losses: [] })])
   // The last response of a node that is gone proves nothing.
   const protection = connectionProblem.value === undefined ? protectionOf(causes) : 'UNKNOWN'
   // A cutover has its own notice.

@@ -219,6 +219,7 @@ test('errors: status, code and message are those of the contract', { skip }, asy
 
 test('our own additions: groups, ACLs and history of a link, preflight, tasks, reports', { skip }, async () => {
   await read(`${L}/groups`, own.linkGroupList)
+  await read(`${L}/unselected-groups`, own.groupSelection)
   await read(`${L}/acls`, own.linkAclList)
   await read(`${L}/subjects`, own.linkSubjectList)
   await read(`${L}/mirrors/orders/history`, own.historyList)

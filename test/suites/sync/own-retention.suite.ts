@@ -59,7 +59,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
         await there.createTopic(topic, { configs: AT_SOURCE[topic] ?? { 'retention.ms': '-1' } })
       for (const link of 'abc')
         await run(
-          `link create ${link} --source-bootstrap-server ${source.bootstrap} --topics ${link}.*`.concat(
+          `link create ${link} --source-bootstrap-server ${source.bootstrap} --topics ${link}.* --config consumer.offset.sync.enable=false`.concat(
             link === 'c'
               ? ''
               : ` --config topic.config.sync.include=${link === 'a' ? 'segment.ms' : 'retention.bytes'}`,

@@ -25,6 +25,8 @@ export const placement = item('KafkaPlacementData', {
   misplaced_partitions: many(fields({ ...placed, condition: filled, reason: orNull(text) })),
 })
 
+export const groupSelection = fields({ losses: many(fields({ code: filled, message: filled })) })
+
 export const linkGroupList = listOf(
   'KafkaLinkGroupDataList',
   item('KafkaLinkGroupData', {

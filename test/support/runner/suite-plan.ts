@@ -106,6 +106,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'sync/auto-create',
   'sync/group-sync',
   'sync/own-retention',
+  'sync/share-group-starts',
   'sync/topic-config-values',
   'web-ui/ui-mirrors',
 ]

@@ -65,6 +65,8 @@ export class ReleasedRunbooks {
     // A strict check of 0.4.0 needs this permission, which its manual lists but its plan does not grant.
     if (isBefore(release, '0.5.0'))
       await grant(source.cluster, source.side, allow('peer', ['TOPIC', '__consumer_offsets'], 'DESCRIBE'))
+    // The upgrade step of 0.7.0: a cutover must see whether the groups of the other runs read its topics.
+    if (isBefore(release, '0.6.0')) await grant(source.cluster, source.side, allow('peer', ['GROUP', '*'], 'DESCRIBE'))
     const site = await opened.add(PlanSite.open(destination.cluster))
     for (const user of ['admin', 'peer', 'lockstep'] as const)
       await writeProperties(join(site.folder, `${user}.properties`), javaProperties(authOf(user)))

@@ -4,7 +4,7 @@ import type { CreateLinkOptions } from '../../../admin/admin-client.ts'
 import { formatJaas } from '../../../core/jaas.ts'
 import type { PropertyOrigins } from '../../../core/property-origins.ts'
 import { type ConfigOptions, readConfigOptions } from '../../config-option.ts'
-import { type SelectionOptions, selectionConfigs } from '../../selection-options.ts'
+import { type SelectionOptions, selectionConfigs, withDefaultGroups } from '../../selection-options.ts'
 import { UsageError } from '../../usage-error.ts'
 
 export interface LinkOptions extends ConfigOptions, SelectionOptions {
@@ -42,7 +42,7 @@ export function linkRequest(options: LinkOptions): {
   request: CreateLinkOptions
 } {
   const { configs, origins } = readConfigOptions(options)
-  for (const [name, value] of selectionConfigs(options, configs)) configs.set(name, value)
+  for (const [name, value] of selectionConfigs(withDefaultGroups(options, configs), configs)) configs.set(name, value)
   if (!configs.has('link.mode')) configs.set('link.mode', 'DESTINATION')
   const mode = (configs.get('link.mode') ?? '').toUpperCase()
   const other = OTHER_END[mode] ?? 'source'

@@ -4,6 +4,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { shellWord } from '../../../core/shell-words.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'
+import type { GroupSelectionReport } from '../../../rest/schemas/groups.ts'
 import type { AlterMirrorsResponse } from '../../../rest/schemas/mirrors.ts'
 import type { SourceTopicDataList } from '../../../rest/schemas/source-topics.ts'
 import { failoverSummary, hadStopped } from '../../../rest/text/failover-text.ts'
@@ -11,6 +12,7 @@ import {
   type Cause,
   causesOf,
   countOf,
+  groupCausesOf,
   isSourceLost,
   isSourceSound,
   OUTAGES,
@@ -181,7 +183,10 @@ async function missingMirrors({ context: { admin }, link: { link_name: link } }:
 
 /** The link leaves a group alone once a client has used it here, so a failover could make the group skip records. */
 async function unsyncedGroups({ context: { admin }, link: { link_name: link } }: Side): Promise<StatusCause[]> {
-  const rows = await admin.listGroups(link)
+  const [rows, selection] = await Promise.all([
+    admin.listGroups(link),
+    admin.rest.get<GroupSelectionReport>(`${linkPath(link)}/unselected-groups`, { timeoutMs: READ_MS }),
+  ])
   const causeOf = (state: string, what: string, remedy: (group: string) => string): StatusCause[] => {
     const groups = groupsIn(rows, state)
     const [only, second] = groups
@@ -191,6 +196,7 @@ async function unsyncedGroups({ context: { admin }, link: { link_name: link } }:
     return [ownCause(state, 'AT_RISK', [title, message, remedy(second === undefined ? shellWord(only) : 'GROUP')])]
   }
   return [
+    ...groupCausesOf(selection).map(cause => ({ ...cause, remedy: null, context: null })),
     ...causeOf('IN_USE', 'is running', () => "Stop it, and give it the primary's address or another group."),
     ...causeOf(
       'CONFLICT',

@@ -22,7 +22,8 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
 import { accessFindings } from './read-access.ts'
 import { type GroupConfigsQuery, readGroupConfigs } from './read-group-configs.ts'
-import { leftoverGroups, unselectedGroups } from './unmatched-groups.ts'
+import { excludedGroups, leftoverGroups } from './unmatched-groups.ts'
+import { lossFindings, readUnselectedGroups, unselectedLosses } from './unselected-groups.ts'
 
 export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 
@@ -120,7 +121,7 @@ async function readAndCompareGroups(context: ComparisonContext, compared: Compar
     ...(await groupFindings(context, compared, read)),
     ...unknown,
     ...(read.problem ? [] : await leftoverGroups({ ...context, configs }, compared, read)),
-    ...(compared.isStandby ? unselectedGroups(configs, read) : []),
+    ...(compared.isStandby ? excludedGroups(configs, read) : []),
   ]
 }
 
@@ -148,10 +149,12 @@ export async function compareClusters(
     topics,
     timeoutMs,
     isStandby = false,
+    isFailover = false,
   }: Pick<Compared, 'isStandby'> & {
     readonly linkId: Uuid
     readonly topics: readonly string[]
     readonly timeoutMs: number
+    readonly isFailover?: boolean
   },
 ): Promise<Finding[]> {
   const mirrors = topics.flatMap(topic => context.desired.mirror(linkId, topic) ?? []).filter(hasRemotePrimary)
@@ -167,6 +170,12 @@ export async function compareClusters(
         durabilityFindings(context, compared).catch(error => [notCompared('source', 'The replicas', error)]),
         isStandby ? connectionFindings(source, signal) : [],
         readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
+        // A promote and a reverse are refused for these groups instead.
+        isStandby || isFailover
+          ? readUnselectedGroups(context, linkId).then(found =>
+              lossFindings('WARNING', unselectedLosses(found, mirrors)),
+            )
+          : [],
         accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }).then(
           ({ revoked, revokedUsers, acls, users }) => [
             ...(isStandby ? revokedUsers : []),

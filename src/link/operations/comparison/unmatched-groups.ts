@@ -5,40 +5,20 @@ import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
+import { decidesGroup } from '../../config/group-selection.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { decidingFilters, groupFiltersOf } from '../../config/name-filters.ts'
 import { groupPrefixOf, syncedGroups } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { consumerGroupKind } from '../../tasks/groups/group-kinds.ts'
 import type { ReadingGroups } from '../../tasks/groups/source-groups.ts'
 
-/** An EXCLUDE filter shows that the operator has decided about the group. */
-export function unselectedGroups(configs: LinkConfigs, { groups, unread = [] }: ReadingGroups): Finding[] {
-  const filters = groupFiltersOf(configs)
-  const isDecided = (id: string): boolean => Object.values(decidingFilters(filters, id)).some(Boolean)
-  const reading = groups.flatMap(({ groupId, isSynced }) => (isSynced ? [] : groupId))
-  const about = (status: Finding['status'], ids: readonly string[], fact: string, remedy = ''): Finding[] =>
-    ids.length === 0
-      ? []
-      : [{ ...finding(status, 'groups', `${fact}: ${listed(ids.toSorted())}.${remedy}`), code: 'GROUPS_NOT_SELECTED' }]
-  const fact = 'These groups read mirrored topics, but would have no offsets after a failover'
-  const flags = 'in --groups or --exclude-groups of lockstep link update.'
-  return [
-    ...about(
-      'WARNING',
-      reading.filter(id => !isDecided(id)),
-      fact,
-      ` Name them ${flags}`,
-    ),
-    ...about(
-      'WARNING',
-      unread.filter(id => !isDecided(id)),
-      'These groups are not synced, and whether they read mirrored topics is unknown',
-      ` Grant the link DESCRIBE on them at the source, or name them ${flags}`,
-    ),
-    ...about('INFO', reading.filter(isDecided), fact),
-  ]
+/** The groups that read mirrored topics, and that the operator has left out on purpose. */
+export function excludedGroups(configs: LinkConfigs, { groups }: ReadingGroups): Finding[] {
+  const isDecided = decidesGroup(configs)
+  const ids = groups.flatMap(({ groupId, isSynced }) => (!isSynced && isDecided(groupId) ? groupId : [])).sort()
+  const message = `These groups read mirrored topics, but would have no offsets after a failover: ${listed(ids)}.`
+  return ids.length > 0 ? [{ ...finding('INFO', 'groups', message), code: 'GROUPS_NOT_SELECTED' }] : []
 }
 
 /** The idle groups with offsets here that the source lacks, and that the link has not cleared. */

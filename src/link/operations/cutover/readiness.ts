@@ -15,6 +15,7 @@ import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckN
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
 import { tasksWhere } from '../../api/task-rows.ts'
 import { MIN_ISR } from '../../comparison/durability.ts'
+import { decidesGroup, isSyncTurnedOff } from '../../config/group-selection.ts'
 import { translateTopicConfigs } from '../../config/translate-topic-configs.ts'
 import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
@@ -28,6 +29,7 @@ import {
   recordFindings,
 } from '../comparison/compare-clusters.ts'
 import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
+import { lossFindings, readUnselectedGroups, unselectedLosses } from '../comparison/unselected-groups.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'
@@ -92,7 +94,6 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
   const sourceTopics = checkSourceTopics(link).catch(error => [
     finding('WARNING', 'source', `The source topics could not be described: ${messageOf(error)}.`),
   ])
-  const syncsGroups = link.configs.must('consumer.offset.sync.enable')
   const autoCreates = link.configs.must('auto.create.mirror.topics.enable')
   const limits = { timeoutMs: request.timeoutMs ?? TIMEOUT_MS, quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS }
   const checks = await Promise.all([
@@ -116,9 +117,13 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       return [...checkProducers(rows), ...checkQuietPeriod(link, limits, mayShrink)]
     }),
     ...(link.forwarding ? [run('forwarding', 'WARNING', () => checkForwarding(link, link.mirrorViews))] : []),
-    run('groups', syncsGroups ? 'FAILED' : 'WARNING', async () => {
-      const [rows, atSource] = await Promise.all([preview, checkSourceGroups(link, limits, preview)])
-      return [...checkUnsyncable(link, rows), ...checkPendingCommits(rows), ...atSource]
+    run('groups', isSyncTurnedOff(link.configs) ? 'WARNING' : 'FAILED', async () => {
+      const [rows, atSource, unselected] = await Promise.all([
+        preview,
+        checkSourceGroups(link, limits, preview),
+        checkUnselectedGroups(link),
+      ])
+      return [...checkUnsyncable(link, rows), ...checkPendingCommits(rows), ...unselected, ...atSource]
     }),
     run('transactions', 'WARNING', async () =>
       (await Promise.all([checkTransactions(link, limits.timeoutMs), checkTransactionalIds(link)])).flat(),
@@ -315,6 +320,11 @@ function checkPendingCommits(preview: readonly AlterMirrorRow[]): Finding[] {
   }))
 }
 
+/** A topic that the cutover mirrors first is checked once it has its mirror. */
+async function checkUnselectedGroups({ comparison, linkId, mirrors }: CheckedLink): Promise<Finding[]> {
+  return lossFindings('FAILED', unselectedLosses(await readUnselectedGroups(comparison, linkId), mirrors))
+}
+
 async function checkSourceGroups(
   link: CheckedLink,
   limits: DrainLimits,
@@ -338,10 +348,12 @@ async function checkSourceGroups(
       finding(syncsGroups ? 'FAILED' : 'WARNING', 'source', `Group offsets are unknown: ${problem.message}.`),
     )
   if (isUnverified && syncsGroups) findings.push(finding('WARNING', 'source', UNVERIFIED_LIST))
+  const isDecided = decidesGroup(link.configs)
   for (const { groupId, hasMembers, isSynced, otherTopics } of groups) {
     // The check of backlogs may have watched the group since it was read.
     const isActive = link.groupActivity.isCommitting(groupId) ?? hasMembers
-    if (!isSynced) findings.push(finding('WARNING', groupId, "The link does not sync the group's offsets."))
+    if (!isSynced && isDecided(groupId))
+      findings.push(finding('WARNING', groupId, "The link does not sync the group's offsets."))
     if (isActive)
       findings.push(finding('INFO', groupId, 'The group is active at the source, or was in the last minute.'))
     else if (hasMembers)

@@ -55,7 +55,9 @@ export async function failOver(
   // Only the response waits for these two.
   const creations = missing === undefined && !fallback ? cancelCreations(context, linkId, request) : []
   const compared =
-    validateOnly && !isDrill ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS }) : []
+    validateOnly && !isDrill
+      ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS, isFailover: true })
+      : []
   const plan = await planned
 
   const phases = new Phases(context.clock)

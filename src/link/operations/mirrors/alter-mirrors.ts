@@ -32,6 +32,7 @@ import { recordReplacement } from './replace-topic.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
 import { schemasAtPromote } from './schemas-at-promote.ts'
+import { type SelectionGuard, selectionGuard } from './selection-guard.ts'
 import { leftBehindByPromote } from './topics-left-behind.ts'
 
 /** Limits the actions that read and compare records, to bound their memory. The others run for all topics at once. */
@@ -55,13 +56,14 @@ export async function alterMirrors(
   const selected = selectedTopics(context, link, { selection, more })
   const topics = isByPattern && work.reverses ? withoutReversed(context, link, selected) : selected
   const blocker = work.reverses ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
-  const unit = unitOf(context, link, work, { topics, together: request.together === true })
+  const guardSelection = selectionGuard(context, link.linkId, request)
+  const unit = unitOf(context, link, work, { topics, together: request.together === true, guardSelection })
   const ofSets = work.movesClients ? splitSetWarnings(context.desired, link.linkId, topics) : []
   const setUnits = new Map<string, Unit>()
   for (const members of work.movesClients && !request.together
     ? unitsOfSets(context.desired, link.linkId, topics)
     : []) {
-    const ofSet = unitOf(context, link, work, { topics: members, together: true })
+    const ofSet = unitOf(context, link, work, { topics: members, together: true, guardSelection })
     for (const topic of members) setUnits.set(topic, ofSet)
   }
   const timeoutMs = COMPARISON_MS[request.validateOnly ? 'preview' : 'run']
@@ -112,13 +114,22 @@ function unitOf(
   context: OperationContext,
   { linkId }: LinkRecord,
   work: ActionWork,
-  { topics, together }: { readonly topics: readonly string[]; readonly together: boolean },
+  {
+    topics,
+    together,
+    guardSelection,
+  }: { readonly topics: readonly string[]; readonly together: boolean; readonly guardSelection: SelectionGuard },
 ): Unit {
   const fits = together ? work.assertAll?.(context, linkId, topics) : undefined
   // Each row reports this rejection.
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, linkId, together ? topics : [])
-  return { fits, joinUnit, guardGroups: groupGuard(context, linkId, { topics, together }) }
+  const guardSync = work.reverses ? groupGuard(context, linkId, { topics, together }) : undefined
+  const guardGroups = async (topic: string): Promise<void> => {
+    await guardSync?.(topic)
+    await guardSelection(together ? topics : [topic])
+  }
+  return { fits, joinUnit, guardGroups }
 }
 
 /** A request, with the state that its topics share. */

@@ -32,8 +32,6 @@ export interface ReadingGroup {
 
 export interface ReadingGroups extends Omit<SourceGroupListing, 'groups'> {
   readonly groups: ReadingGroup[]
-  /** The listed groups that the link does not sync, and whose offsets it could not read. */
-  readonly unread?: readonly string[]
 }
 
 /** Also true for the unknown state of a source before Kafka 2.6. */
@@ -55,7 +53,6 @@ export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
     ? await listSourceGroups(source, { filters, topicType: 'LOCAL_MIRROR' }, signal)
     : await source.listGroups(signal)
   let { problem } = listing
-  const unread: string[] = []
   const byKind = groupKinds.map(async kind => {
     const groups = listing.groups.filter(kind.keeps)
     const found = await kind.atSource(
@@ -67,7 +64,6 @@ export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
     return groups.flatMap(({ groupId, state }): ReadingGroup[] => {
       const isSynced = configs.must('consumer.offset.sync.enable') && isSelectedFor(filters, groupId, 'LOCAL_MIRROR')
       if (isSynced) problem ??= found?.failures.get(groupId)
-      else if (found?.failures.has(groupId) && !groupId.startsWith('__lockstep')) unread.push(groupId)
       const all = found?.offsets.get(groupId) ?? []
       const offsets = all.filter(({ topic }) => topics.has(topic))
       if (offsets.length === 0) return []
@@ -78,5 +74,5 @@ export async function readGroups(link: GroupsQuery): Promise<ReadingGroups> {
     })
   })
   const groups = (await Promise.all(byKind)).flat()
-  return { ...listing, groups, unread, ...(problem && { problem }) }
+  return { ...listing, groups, ...(problem && { problem }) }
 }

@@ -3,6 +3,7 @@ import { ALL_ACLS } from '../../../core/filter-edits.ts'
 import type { PlanDraft } from '../plan.ts'
 import type { Side } from './grant-script.ts'
 
+const GROUP_FILTERS = 'consumer.offset.group.filters'
 const TOPIC_FILTERS = 'auto.create.mirror.topics.filters'
 
 /** `half` names the cluster of the first direction that has this half of a bidirectional link. */
@@ -20,6 +21,7 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
     const excluded = source.connectStatus.map(name => ({ name, patternType: 'LITERAL', filterType: 'EXCLUDE' }))
     configs.set(TOPIC_FILTERS, JSON.stringify({ topicFilters: [...JSON.parse(filters).topicFilters, ...excluded] }))
   }
+  if (source.addedGroups?.length) configs.set(GROUP_FILTERS, source.configs.must(GROUP_FILTERS))
   if (half) configs.set('link.mode', 'BIDIRECTIONAL')
   if (plan.syncsAcls)
     configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)

@@ -5,6 +5,7 @@ import { kafkaSource } from '../../../adapters/source/source-cluster.ts'
 import { mapAll, mapBounded } from '../../../core/async/bounded-work.ts'
 import { systemClock } from '../../../core/async/clock.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { editedFilters } from '../../../core/filter-edits.ts'
 import { silentLogger } from '../../../core/logger.ts'
 import { isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
 import type { Finding } from '../../../core/vocabulary/findings.ts'
@@ -12,7 +13,8 @@ import { isTransactional as isOfTransaction } from '../../../kafka/protocol/batc
 import { batchesIn } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import { CheckList } from '../../../link/api/check-list.ts'
 import { connectionSettings } from '../../../link/config/connection-settings.ts'
-import { type LinkConfigs, parseLinkConfigs } from '../../../link/config/link-configs.ts'
+import { decidesGroup } from '../../../link/config/group-selection.ts'
+import { LinkConfigs, parseLinkConfigs } from '../../../link/config/link-configs.ts'
 import { groupFiltersOf, isSelected, type NameFilter, parseNameFilters } from '../../../link/config/name-filters.ts'
 import { isLeftOutOfAutoCreate, isNeverMirrored } from '../../../link/config/topic-rules.ts'
 import {
@@ -43,6 +45,8 @@ export interface SourceScan extends ClusterScan {
   readonly connectStatus?: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
+  /** They read the selected topics, and the request neither selects nor excludes them. The plan's link syncs them. */
+  readonly addedGroups?: readonly string[]
   /** Why the list of groups is incomplete. */
   readonly groupsProblem: string | undefined
   /** The selected groups that have offsets in the selected topics. Undefined if the offsets could not be read. */
@@ -58,6 +62,8 @@ export interface SourceScan extends ClusterScan {
 }
 
 const SAMPLED_TOPICS = 20
+/** The filters have a size limit, so the link selects all groups instead of more names. */
+const ADDED_GROUPS_MAX = 100
 
 export const mayHaveGaps = ({ isCompacted, isTransactional, hasGaps }: TopicInventory): boolean =>
   isCompacted === true || isTransactional === true || hasGaps === true
@@ -94,7 +100,6 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
 
     const scan = await scanCluster(access)
     const topicFilters = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
-    const groupFilters = groupFiltersOf(configs)
     const matching = scan.topics.filter(({ name }) => !isNeverMirrored(name) && isSelected(topicFilters, name))
     const names = matching.map(({ name }) => name)
     const leftOut = names.filter(name => isLeftOutOfAutoCreate(name, topicFilters))
@@ -109,10 +114,15 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
     ])
     const transactional = measured.filter(({ isTransactional }) => isTransactional)
     const writers = await mapAll(transactional, ({ name }) => orUnknown(source.transactionalWriters(name)))
+    const readers = listing.problem ? undefined : await orUnknown(groupsReading(source, listing.groups, measured))
+    const isDecided = decidesGroup(configs)
+    const addedGroups = readers?.filter(id => !isDecided(id)).sort() ?? []
+    const extended = withGroups(configs, addedGroups)
+    const groupFilters = groupFiltersOf(extended)
     const groups = listing.problem
       ? undefined
       : listing.groups.filter(({ groupId }) => isSelected(groupFilters, groupId))
-    const readingGroups = groups && (await orUnknown(groupsReading(source, groups, measured)))
+    const readingGroups = readers?.filter(id => isSelected(groupFilters, id))
     const known = new Map(transactional.map(({ name }, index) => [name, writers[index]]))
     const streams =
       request.purpose === 'migration' ? undefined : await scanStreams(source, scan, { groups: listing.groups, known })
@@ -121,7 +131,8 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
     const selected = measured.map(topic => withSample(topic, samples.get(topic.name)))
     return {
       ...scan,
-      configs,
+      configs: extended,
+      addedGroups,
       topicFilters,
       groupFilters,
       preflight: checks.results,
@@ -140,6 +151,15 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
   } finally {
     await source.close()
   }
+}
+
+function withGroups(configs: LinkConfigs, groups: readonly string[]): LinkConfigs {
+  if (groups.length === 0) return configs
+  const key = 'consumer.offset.group.filters'
+  const names = groups.length > ADDED_GROUPS_MAX ? ['*'] : groups
+  const include = names.map(name => ({ name, patternType: 'LITERAL' as const }))
+  const filters = editedFilters(configs.must(key), 'groupFilters', { include, exclude: [] })
+  return new LinkConfigs(new Map(configs.overrides).set(key, filters))
 }
 
 async function groupsReading(

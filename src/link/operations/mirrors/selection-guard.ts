@@ -1,0 +1,29 @@
+/** Refuses a promote or reverse that would leave a group of the source without offsets, unless the request accepts that. */
+import type { Uuid } from '../../../core/uuid.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import { readUnselectedGroups, type UnselectedGroups, unselectedLosses } from '../comparison/unselected-groups.ts'
+
+/** `unit` has the topics that must be refused together. Rejects with UnacceptedLoss. */
+export type SelectionGuard = (unit: readonly string[]) => Promise<void>
+
+/** The groups are read once for the request, on first use. A cutover has them checked by its readiness report. */
+export function selectionGuard(
+  context: Pick<OperationContext, 'desired' | 'runtime'>,
+  linkId: Uuid,
+  request: Acceptance & { readonly isOfCutover?: boolean },
+): SelectionGuard {
+  let found: Promise<UnselectedGroups> | undefined
+  const verdicts = new WeakMap<readonly string[], Promise<void>>()
+  const judge = async (unit: readonly string[]): Promise<void> => {
+    // The request that began an action has passed this guard.
+    const mirrors = unit
+      .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+      .filter(({ state }) => state !== 'PENDING_STOPPED' && state !== 'PENDING_SYNCHRONIZE')
+    if (request.isOfCutover || mirrors.length === 0) return
+    found ??= readUnselectedGroups(context, linkId)
+    assertAccepted(request, unselectedLosses(await found, mirrors))
+  }
+  return unit => verdicts.getOrInsertComputed(unit, judge)
+}
