@@ -2,19 +2,13 @@
 
 import { hostname } from 'node:os'
 import { nodeIdOf } from '../../adapters/destination/client/members/assignment.ts'
-import { clientInboxTopicName, clientStateTopicName } from '../../adapters/destination/client/members/names.ts'
-import { lostNodes, recordDeparture } from '../../adapters/destination/client/members/roster.ts'
-import { linkWriteGate } from '../../adapters/destination/link-write-gate.ts'
 import { emptyImage } from '../../broker/metadata/metadata-image.ts'
 import { systemClock } from '../../core/async/clock.ts'
 import { systemRandom } from '../../core/async/random.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
-import { conditionOf } from '../../link/ports/index.ts'
-import type { NodeList } from '../../rest/cluster-ports.ts'
 import type { MetricsSource } from '../../rest/ports.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
-import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
 import { deletionMetrics } from '../deletion-metrics.ts'
 import { linkEngine } from '../link-engine.ts'
 import { nodeMetrics } from '../node-metrics.ts'
@@ -25,13 +19,9 @@ import { sourceMetrics } from '../source-metrics.ts'
 import type { Startup } from '../startup.ts'
 import { clientModeAddresses } from '../tunnel-addresses.ts'
 import { awaitDestination } from './await-destination.ts'
-import { CLIENT_MODE_GUARANTEE, clientHealth, clientModeMetrics, clientNodes } from './client-nodes.ts'
+import { clientApplication } from './client-application.ts'
 import { type ClientNodeSettings, connectToDestination, destinationConnectors } from './destination-client.ts'
 import { type ClientLinks, openLinks } from './open-links.ts'
-import { clientAclAdmin } from './rest/acl-admin.ts'
-import { ClientClusterAdmin } from './rest/cluster-admin.ts'
-import { clientGroupAdmin } from './rest/group-admin.ts'
-import { clientPlacement, refuseUnregister } from './rest/placement-admin.ts'
 
 const clock = systemClock
 const random = systemRandom
@@ -93,67 +83,24 @@ async function serveRest(
   links: Links,
 ): Promise<Pick<RunningNode, 'restUrl' | 'health'>> {
   const { logger, version } = environment
-  const { engine, destination, forwarding, nodeCalls, tunnels } = links
-  const { membership, store } = links.members
-  const { nodeId } = membership
-  const mirrorTopics = () =>
-    (engine.replayed ? engine.listMirrors({ link: undefined, status: undefined }) : []).flatMap(mirror =>
-      mirror.status === 'STOPPED' ? [] : (destination.topic(mirror.mirrorTopicName) ?? []),
-    )
-  const parts = {
-    membership,
-    engine,
-    mirrorTopics,
-    staleReason: () => conditionOf(destination, 'STALE_METADATA'),
-    stateBlocker: () => conditionOf(destination, 'LINK_STATE_BLOCKED'),
-  }
-  const writeGate = linkWriteGate((topicId, topic) => engine.writeStatus(topicId, topic), {
-    producedTo: new Set(),
-    overriddenConfigs: destination.fence?.overriddenConfigs ?? new Set(),
-    otherOwnTopics: new Set([clientStateTopicName, clientInboxTopicName, settings.client.statusTopic]),
+  const application = clientApplication(links, {
+    client,
+    clusterId,
+    statusTopic: settings.client.statusTopic,
+    version,
+    restUrl: () => advertisedUrl(settings.rest, restUrl),
   })
-  const intendedOf = (name: string) => {
-    const topic = destination.topic(name)
-    const overrides = topic && engine.fences.trueConfigs(topic.topicId)
-    return overrides && { overrides, defaultOf: (key: string) => destination.defaultTopicConfig(key) }
-  }
-  const nodes: NodeList['nodes'] = options => {
-    const own = { version, restUrl: advertisedUrl(settings.rest, restUrl) }
-    return withOtherNodesHealth(clientNodes(parts, own, lostNodes(store)), nodeId, forwarding, options)
-  }
-  const unregister = (id: number): Promise<void> => {
-    const lost = lostNodes(store).find(node => node.nodeId === id)
-    return lost ? recordDeparture(store, lost) : refuseUnregister(id)
-  }
-  const health = clientHealth(parts)
+  const deletions = deletionMetrics(links.destination.deletions)
+  const metrics = [nodeMetrics(environment), links.sources, ...application.metrics, deletions]
   const restUrl: string = await startRest(
     {
       settings: settings.rest,
-      application: {
-        engine,
-        forwarding,
-        nodeCalls,
-        tunnels,
-        version,
-        guarantee: CLIENT_MODE_GUARANTEE,
-        cluster: new ClientClusterAdmin({ client, clusterId, writeGate, intendedOf }),
-        groups: clientGroupAdmin(client),
-        acls: clientAclAdmin(client),
-        nodes: { nodes, unregister },
-        placement: clientPlacement,
-        health,
-        metrics: [
-          nodeMetrics(environment),
-          links.sources,
-          clientModeMetrics(parts),
-          deletionMetrics(destination.deletions),
-        ],
-      },
+      application: { ...application, tunnels: links.tunnels, metrics },
       // A client cannot read SCRAM credentials or dynamic listener configs, so the REST listener has none.
       controller: { image: emptyImage(clusterId), subscribe: async () => {} },
       authorizer: settings.authorizer,
       accessRemedy: 'in client mode, only the principals in super.users may change anything',
-      nodeId,
+      nodeId: links.members.membership.nodeId,
       file: settings.kafka,
       credentials: settings.credentials,
       connectors: () => destinationConnectors(client, settings.credentials),
@@ -163,7 +110,7 @@ async function serveRest(
     },
     startup,
   )
-  return { restUrl, health }
+  return { restUrl, health: application.health }
 }
 
 /** Distinguishes this node from the others. It survives a restart, unless the port is chosen at random. */

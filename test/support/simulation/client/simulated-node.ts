@@ -6,6 +6,7 @@ import { messageOf } from '../../../../src/core/errors.ts'
 import { type Logger, silentLogger } from '../../../../src/core/logger.ts'
 import { Engine } from '../../../../src/link/engine.ts'
 import { NodeSignatures } from '../../../../src/node/calls/node-signatures.ts'
+import { clientApplication } from '../../../../src/node/client/client-application.ts'
 import { type ClientNodeSettings, connectToDestination } from '../../../../src/node/client/destination-client.ts'
 import { type ClientLinks, openLinks } from '../../../../src/node/client/open-links.ts'
 import { SecretKeyBox } from '../../../../src/node/secret-key-box.ts'
@@ -36,6 +37,8 @@ export class SimulatedNode {
   clock: ProcessClock
   /** Undefined while the process starts or stops, when it serves no REST request. */
   links: ClientLinks | undefined
+  /** What the REST routes use. It is that of the last process that has started. */
+  application: ReturnType<typeof clientApplication> | undefined
   /** While true, the other nodes cannot reach its REST listener. */
   isUnreachable = false
   readonly #site: Surroundings
@@ -85,7 +88,8 @@ export class SimulatedNode {
     const environment = { clock, random, logger: this.#logger() }
     const [toSource, toDestination] = [source.broker.dial(clock), destination.dial(clock)]
     try {
-      const { client } = await connectToDestination(settings, { ...environment, dialFor: () => toDestination })
+      const connected = await connectToDestination(settings, { ...environment, dialFor: () => toDestination })
+      const { client } = connected
       startup.onStop('destination client', () => client.close())
       const sources = kafkaSource({ ...environment, dialFor: () => toSource })
       const { reverseTransactionWaitMs } = settings
@@ -102,6 +106,8 @@ export class SimulatedNode {
       })
       if (clock.isKilled) return
       this.links = links
+      const { statusTopic } = settings.client
+      this.application = clientApplication(links, { ...connected, statusTopic, version: '', restUrl: () => this.url })
       await links.members.start(this.url)
       void links.engine.start()
     } catch (error) {
