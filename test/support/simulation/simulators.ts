@@ -4,6 +4,7 @@ import type { Simulator } from './simulator.ts'
 
 export const SIMULATORS = {
   engine: async () => (await import('./simulate.ts')).engineSimulator,
+  careless: async () => (await import('./client/careless/simulate-careless.ts')).carelessSimulator,
   client: async () => (await import('./client/simulate-client.ts')).clientSimulator,
   cuts: async () => (await import('./cuts/simulate-cuts.ts')).cutsSimulator,
   failback: async () => (await import('./client/failback/simulate-failback.ts')).failbackSimulator,

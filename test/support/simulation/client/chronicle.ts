@@ -17,7 +17,7 @@ export type Outcome = Pick<Chronicle, 'trace' | 'counts'>
 /** Runs one history under a virtual clock. A rejection names the seed, the plan and the last steps. */
 export async function runHistory<World extends Chronicle<unknown>>(
   seed: number,
-  create: (time: Clock) => World,
+  create: (time: VirtualTime) => World,
   script: (world: World) => Promise<void>,
 ): Promise<Outcome> {
   const time = new VirtualTime()

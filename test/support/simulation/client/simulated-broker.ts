@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { MemoryFileSystem } from '../../../../src/broker/log/fakes/memory-file-system.ts'
+import { type Authorizer, allowAll } from '../../../../src/broker/metadata/authorizer.ts'
 import { ConfigResourceType, configOverrides } from '../../../../src/broker/metadata/metadata-image.ts'
 import { StandardAuthorizer } from '../../../../src/broker/metadata/standard-authorizer.ts'
 import { clientOf, TestNode } from '../../../../src/broker/server/fakes/test-node.ts'
@@ -34,9 +35,12 @@ export interface Fault {
   readonly onHeld?: (release: () => void) => void
 }
 
-interface AccessOptions {
+export interface BrokerOptions {
+  readonly hasAuthorizer?: boolean
   readonly superUsers?: readonly string[]
   readonly allowIfNoAcl?: boolean
+  /** Further lines of its properties file. */
+  readonly properties?: Readonly<Record<string, string>>
 }
 
 const FILE = new Map([
@@ -46,7 +50,7 @@ const FILE = new Map([
 ])
 
 export class SimulatedBroker {
-  readonly authorizer: StandardAuthorizer
+  readonly authorizer: Authorizer
   node!: TestNode
   /** False while it restarts. */
   isUp = false
@@ -61,21 +65,24 @@ export class SimulatedBroker {
   onStarted: (node: TestNode) => Promise<void> = async () => {}
   readonly #time: Clock
   readonly #random: Random
+  readonly #file: ReadonlyMap<string, string>
   readonly #disk = { fs: new MemoryFileSystem(), clusterId: randomUuid() }
   readonly #connections = new Set<() => void>()
 
   /** The simulation's own requests are anonymous, and always allowed. */
-  constructor(time: Clock, random: Random, { superUsers = [], allowIfNoAcl = false }: AccessOptions = {}) {
+  constructor(time: Clock, random: Random, options: BrokerOptions = {}) {
+    const { hasAuthorizer = true, superUsers = [], allowIfNoAcl = false, properties = {} } = options
     this.#time = time
     this.#random = random
-    this.authorizer = new StandardAuthorizer({
-      superUsers: new Set(['User:ANONYMOUS', ...superUsers]),
-      allowIfNoAcl,
-    })
+    this.#file = new Map([...FILE, ...Object.entries(properties)])
+    this.authorizer = hasAuthorizer
+      ? new StandardAuthorizer({ superUsers: new Set(['User:ANONYMOUS', ...superUsers]), allowIfNoAcl })
+      : allowAll
   }
 
   async start(): Promise<void> {
-    this.node = await TestNode.start({ ...this.#disk, clock: this.#time, file: FILE, authorizer: this.authorizer })
+    const { authorizer } = this
+    this.node = await TestNode.start({ ...this.#disk, clock: this.#time, file: this.#file, authorizer })
     await this.onStarted(this.node)
     this.isUp = true
   }

@@ -8,13 +8,17 @@ import type { Random } from '../../../../src/core/async/random.ts'
 const START_MS = 1_700_000_000_000
 /** Node runs all promise chains between two immediates, so a timer does not need a whole poll of the event loop. */
 const TURNS_PER_POLL = 64
+const FILE_REQUESTS = new Set(['FSReqPromise', 'FSReqCallback', 'CloseReq', 'FileHandleCloseReq'])
 
 /**
  * Unlike ManualClock, it takes over `setImmediate`, so no time passes while a broker flushes, and it stays fast with
  * hundreds of pending timers.
  */
 export class VirtualTime implements Clock {
+  /** While true, no time passes during an operation on a real file, so the speed of the disk changes no history. */
+  awaitsFiles = false
   #elapsedMs = 0
+  readonly #originals: (readonly [owner: object, members: object])[] = []
   /** The next one last. */
   readonly #timers: { readonly atMs: number; action: (() => void) | undefined }[] = []
 
@@ -44,11 +48,12 @@ export class VirtualTime implements Clock {
   /** Fires the timers, each in its own turn of the event loop, until the script has ended. */
   async run(random: Random, script: () => Promise<void>): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const restore = this.#replaceGlobals(random)
+    this.#replaceGlobals(random)
     let isRunning = true
     const turn = (): void => {
       if (!isRunning) return
       nextTurn(turn)
+      if (this.awaitsFiles && process.getActiveResourcesInfo().some(name => FILE_REQUESTS.has(name))) return
       const timer = this.#timers.pop()
       if (!timer) return reject(new Error('the history waits for something that no timer causes'))
       const { atMs, action } = timer
@@ -66,33 +71,30 @@ export class VirtualTime implements Clock {
       isRunning = false
       await new Promise(done => nextTurn(done))
       process.off('unhandledRejection', reject).off('uncaughtException', reject)
-      restore()
+      for (const [owner, members] of this.#originals.splice(0)) Object.assign(owner, members)
+      syncBuiltinESMExports()
     }
   }
 
+  /** Replaces members of a global object or a built-in module until the history ends. */
+  replace(owner: object, members: object): void {
+    const originals = Object.fromEntries(Object.keys(members).map(name => [name, Reflect.get(owner, name)]))
+    this.#originals.unshift([owner, originals])
+    Object.assign(owner, members)
+    syncBuiltinESMExports()
+  }
+
   /** Random ids decide which node owns a partition, and which one coordinates. */
-  #replaceGlobals(random: Random): () => void {
+  #replaceGlobals(random: Random): void {
     const randomBytes = (size: number): Buffer => Buffer.from(Array.from({ length: size }, () => random() * 256))
     const timeout = (delayMs: number): AbortSignal => {
       const controller = new AbortController()
       this.after(delayMs, () => controller.abort(new DOMException('timed out', 'TimeoutError')))
       return controller.signal
     }
-    const replacements: [object, object][] = [
-      [crypto, { randomBytes, randomUUID: () => randomBytes(16).toString('hex') }],
-      [globalThis, { setImmediate: (action: () => void) => this.after(0, action) }],
-      [AbortSignal, { timeout }],
-    ]
-    const originals = replacements.map(([owner, members]) => {
-      const original = Object.fromEntries(Object.keys(members).map(name => [name, Reflect.get(owner, name)]))
-      Object.assign(owner, members)
-      return [owner, original] as const
-    })
-    syncBuiltinESMExports()
-    return () => {
-      for (const [owner, original] of originals) Object.assign(owner, original)
-      syncBuiltinESMExports()
-    }
+    this.replace(crypto, { randomBytes, randomUUID: () => randomBytes(16).toString('hex') })
+    this.replace(globalThis, { setImmediate: (action: () => void) => this.after(0, action) })
+    this.replace(AbortSignal, { timeout })
   }
 }
 

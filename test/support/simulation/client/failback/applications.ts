@@ -9,7 +9,9 @@ import { APPLICATION } from '../destination-rules.ts'
 import { textOf } from '../source.ts'
 import type { Copy } from './copy.ts'
 import type { Sites } from './sites.ts'
-import type { Topic, WrittenRecord } from './topic.ts'
+import type { Topic as SwitchedTopic, WrittenRecord } from './topic.ts'
+
+type Topic = Pick<SwitchedTopic, 'name' | 'partitions' | 'copies' | 'written' | 'avoided'>
 
 /** The coordinator aborts the transactions that their producer abandons. */
 const TRANSACTION_TIMEOUT_MS = 15_000

@@ -1,5 +1,6 @@
 /** What one history of two sites may contain. Each seed enables only some features. */
 import type { Random } from '../../../../../src/core/async/random.ts'
+import type { BrokerOptions } from '../simulated-broker.ts'
 
 /** With the share of histories that have each. */
 const FEATURES = {
@@ -25,7 +26,11 @@ export type Feature = keyof typeof FEATURES
 
 export const LINK = 'twin'
 
+export type SiteName = 'east' | 'west'
+
 export class Plan {
+  /** Each site draws one of these numbers of nodes. */
+  readonly nodeCounts: readonly number[] = [1, 2, 2]
   readonly features: ReadonlySet<Feature>
 
   constructor(random: Random) {
@@ -36,8 +41,13 @@ export class Plan {
     return this.features.has(feature)
   }
 
-  get nodeProperties(): ReadonlyMap<string, string> {
+  brokerOf(_site: SiteName): BrokerOptions {
+    return { allowIfNoAcl: this.has('openClusters') }
+  }
+
+  nodePropertiesOf(site: SiteName): ReadonlyMap<string, string> {
     return new Map([
+      ['lockstep.client.acl.fence.enable', String(this.brokerOf(site).hasAuthorizer ?? true)],
       ['destination.bootstrap.servers', '127.0.0.1:9092'],
       ['destination.principal', 'User:lockstep'],
       ['destination.request.timeout.ms', '10000'],

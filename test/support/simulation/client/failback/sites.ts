@@ -7,9 +7,9 @@ import { Chronicle } from '../chronicle.ts'
 import { APPLICATION, aclOf, applicationGrant, NODE_PERMISSIONS } from '../destination-rules.ts'
 import { SimulatedBroker } from '../simulated-broker.ts'
 import { SimulatedNode } from '../simulated-node.ts'
-import type { Plan } from './plan.ts'
+import type { Plan, SiteName } from './plan.ts'
 
-export class Sites extends Chronicle<Plan> {
+export class Sites<SitesPlan extends Plan = Plan> extends Chronicle<SitesPlan> {
   readonly east: Site = new Site(this, 'east')
   readonly west: Site = new Site(this, 'west')
   readonly both: readonly Site[] = [this.east, this.west]
@@ -18,15 +18,15 @@ export class Sites extends Chronicle<Plan> {
 }
 
 export class Site {
-  readonly name: 'east' | 'west'
+  readonly name: SiteName
   readonly broker: SimulatedBroker
   readonly nodes: SimulatedNode[] = []
   readonly #sites: Sites
 
-  constructor(sites: Sites, name: Site['name']) {
+  constructor(sites: Sites, name: SiteName) {
     this.#sites = sites
     this.name = name
-    this.broker = new SimulatedBroker(sites.time, sites.random, { allowIfNoAcl: sites.plan.has('openClusters') })
+    this.broker = new SimulatedBroker(sites.time, sites.random, sites.plan.brokerOf(name))
   }
 
   get peer(): Site {
@@ -48,7 +48,8 @@ export class Site {
   async startBroker(): Promise<void> {
     const { plan } = this.#sites
     await this.broker.start()
-    if (plan.has('openClusters')) return
+    const { hasAuthorizer = true, allowIfNoAcl } = plan.brokerOf(this.name)
+    if (!hasAuthorizer || allowIfNoAcl) return
     const ofTransactions = ['WRITE', 'TRANSACTIONAL_ID', APPLICATION] as const
     await this.broker.node.controller.acls.createAcls([
       ...NODE_PERMISSIONS.map(permission => aclOf('lockstep', 'ALLOW', permission)),
@@ -66,7 +67,7 @@ export class Site {
     const surroundings = {
       time,
       random,
-      plan,
+      plan: { nodeProperties: plan.nodePropertiesOf(this.name) },
       source: this.peer,
       destination: this.broker,
       nodes: this.nodes,
@@ -76,7 +77,7 @@ export class Site {
       },
     }
     const firstId = this.name === 'east' ? 1 : 11
-    for (const index of sites.pick([[0], [0, 1], [0, 1]]))
-      this.nodes.push(new SimulatedNode(firstId + index, surroundings))
+    const count = sites.pick(plan.nodeCounts)
+    while (this.nodes.length < count) this.nodes.push(new SimulatedNode(firstId + this.nodes.length, surroundings))
   }
 }
