@@ -262,7 +262,7 @@ test('one runbook leads to the standby and back, with client mode at both cluste
     await eventually(() => there.produce(topic, { generate: { count: 10 } }))
   }
   await there.call('admin-groups', { op: 'alter-offsets', group: 'twins', offsets: { 'twin.calm-0': 4 } })
-  // The nodes may not describe this group, which must not keep a canary from finding its own.
+  // This group is not selected, which must neither keep a canary from finding its own nor prevent the switchover.
   await here.createTopic('own')
   await eventually(() => here.call('admin-groups', { op: 'alter-offsets', group: 'others', offsets: { 'own-0': 0 } }))
   const nodes = await nodeOptions()
