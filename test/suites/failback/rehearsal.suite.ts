@@ -22,6 +22,8 @@ import { WAIT } from '../../support/switchback/switchback.ts'
 
 const HISTORY = 1000
 const AT_LATEST = { 'mirror.start.offset.spec': 'latest' }
+/** The nodes' user has other permissions in each mode, which a drill reports. */
+const ACCEPT = '--accept ACCESS_LOST'
 /** Longer than the quiet period after which a client-mode source seals its topic. */
 const WRITE_INTERVAL_MS = 8000
 
@@ -44,8 +46,8 @@ for (const mode of ['standalone', 'joined'] as const)
 
     /** The dry run includes the drill. */
     async function switchTo({ name }: Region): Promise<void> {
-      await eventually(() => run(`switchover --to ${name} --dry-run`), { ...WAIT, intervalMs: 1000 })
-      await run(`switchover --to ${name} --force`)
+      await eventually(() => run(`switchover --to ${name} --dry-run ${ACCEPT}`), { ...WAIT, intervalMs: 1000 })
+      await run(`switchover --to ${name} --force ${ACCEPT}`)
     }
 
     const failBack = ({ name }: Region): Promise<void> =>
@@ -96,12 +98,12 @@ for (const mode of ['standalone', 'joined'] as const)
     const steps: Readonly<Record<string, (pair: RegionPair) => Promise<void>>> = {
       async 'a switchover waits for a slow producer that no fence stops, and keeps the history'({ east, west }) {
         await mirrorAtLatest('orders', east, west)
-        await eventually(() => run('switchover --to west --dry-run'), { ...WAIT, intervalMs: 1000 })
+        await eventually(() => run(`switchover --to west --dry-run ${ACCEPT}`), { ...WAIT, intervalMs: 1000 })
         const write = () => east.admin.produce('orders', { records: [{ value: 'slow' }] })
         await write()
         await delay(WRITE_INTERVAL_MS)
         await write()
-        const switched = attempt('switchover --to west --force')
+        const switched = attempt(`switchover --to west --force ${ACCEPT}`)
         for (let count = 0; count < 2; count++) {
           await delay(WRITE_INTERVAL_MS)
           await write()
@@ -119,7 +121,7 @@ for (const mode of ['standalone', 'joined'] as const)
         await switchTo(east)
         await assertStarts('orders', { primary: east, standby: west }, [0, HISTORY])
         await assertStarts('payments', { primary: east, standby: west }, [HISTORY, 0])
-        await eventually(() => run('drill --context west'), { ...WAIT, intervalMs: 1000 })
+        await eventually(() => run(`drill --context west ${ACCEPT}`), { ...WAIT, intervalMs: 1000 })
       },
 
       async 'a failback keeps the history, and a later purge deletes it'({ east, west }) {
