@@ -99,7 +99,6 @@ test('a recopy shows its cost, asks, exports the stranded batches, and then repl
   match((await run(['--recopy'])).err, /--recopy needs --export-dir/)
   match((await run(['--export-dir', 'x'])).err, /need --recopy/)
   match((await run(['--recopy', '--dry-run'])).out, /History Offsets\norders +\d+ \w+ +\S.* +4 +0\n/)
-  match((await run(['--recopy', '--dry-run'])).out, /Kafka\s+deletes\s+the\s+group\s+offsets/)
   const [preview] = JSON.parse((await recopy(['--dry-run', '-o', 'json'])).out)
   deepEqual(preview.recopy.ranges, [{ partition: 0, from_offset: 3, to_offset: 7, kind: 'stranded' }])
   const declined = await recopy([], { answer: 'n' })
@@ -303,4 +302,11 @@ test('a recopy works with a node that cannot fence a topic for its export', asyn
   deepEqual([(await recopy()).code, files().length], [0, 1])
   await fixture.pass(5000)
   deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
+})
+
+test('a topic whose new copy does not appear is not reported as restored', async t => {
+  const { fixture, recopy } = await failedOver(t)
+  fixture.east.cluster.beforeCreation = async () => void fixture.east.cluster.refusedTopics.add('orders')
+  const { code, out } = await recopy(['--force', '--wait=1s', '-o', 'json'])
+  deepEqual([code, JSON.parse(out)[0].error_code], [1, '50003'])
 })

@@ -91,6 +91,7 @@ const EXEMPT: Record<string, readonly string[]> = {
     'src/node/tail-exports.ts createFile',
   ],
   'removes nothing': [
+    'src/adapters/destination/cluster-destination.ts deletionRefusal',
     'src/cli/commands/apply/plan.ts validateDeletion',
     'src/broker/replica/remove-records.ts restartEmpty',
   ],

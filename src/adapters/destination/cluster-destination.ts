@@ -24,7 +24,7 @@ import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import type { ReplicaSet } from '../../broker/replica/replica-set.ts'
 import { ByteBudget } from '../../core/async/byte-budget.ts'
 import { messageOf, OperationalError } from '../../core/errors.ts'
-import type { Uuid } from '../../core/uuid.ts'
+import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { checkReplacement, type ReplacementEvidence } from '../../core/vocabulary/evidence.ts'
 import type { GroupConfigResult, GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
 import type { Warning } from '../../core/vocabulary/warnings.ts'
@@ -58,6 +58,7 @@ import {
 import { configRefusal } from './group-commit.ts'
 import { LocalMirrorLog, type LogReclaim } from './mirror-log.ts'
 import type { KafkaLog, LockstepLog } from './producer-logs.ts'
+import { refusalOfProbe, requireDeleted } from './topic-deletion.ts'
 
 export interface ClusterDestinationOptions {
   readonly brokerId: number
@@ -268,11 +269,15 @@ export abstract class ClusterDestination implements ImageSubscriber {
     return [...topicConfigs.keys()].filter(key => this.topicConfig(topicId, key)?.overridden)
   }
 
+  async deletionRefusal(_topic: string): Promise<string | undefined> {
+    const [result] = await this.#options.controller.deleteTopics([{ name: null, topicId: randomUuid() }])
+    return refusalOfProbe(result)
+  }
+
   async removeReplaced(topic: Omit<DestinationTopic, 'partitions'>, evidence: ReplacementEvidence): Promise<void> {
     checkReplacement(topic.name, evidence)
     const [result] = await this.#options.controller.deleteTopics([{ name: null, topicId: topic.topicId }])
-    if (result && result.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID)
-      requireSuccess(result, `topic ${topic.name} could not be deleted`)
+    requireDeleted(topic.name, result)
     if (this.topicById(topic.topicId)) throw new Error(`this node has not seen the deletion of topic ${topic.name} yet`)
   }
 

@@ -39,6 +39,7 @@ export class LocalDestination extends ClusterDestination implements DestinationA
     abortTransactions: topic => this.#options.abortTransactions(topic),
     appendAbortMarkers: (topicId, partition) => this.appendAbortMarkers(topicId, partition),
     configKeysOf: topicId => this.configKeysOf(topicId),
+    deletionRefusal: topic => this.deletionRefusal(topic),
     removeReplaced: (topic, evidence) => this.removeReplaced(topic, evidence),
   }
 

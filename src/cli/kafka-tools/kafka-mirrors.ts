@@ -62,7 +62,7 @@ export const kafkaMirrors: KafkaTool<Flags> = {
     ),
     'reverse-and-pause': alteration('reverse-and-pause-mirror', 'The same, but leave the new mirrors paused'),
     'truncate-and-restore': {
-      text: 'Delete the divergent records of former source topics and make them mirrors',
+      text: 'Export and delete the divergent records of former source topics, and make them mirrors',
       required: ['topics', 'link'],
       optional: ['includePartitionData', 'validateOnly', 'accept'],
       run: async (context, flags) => throwFailures(await alterOnLink(context, 'truncate-and-restore', flags)),

@@ -48,7 +48,7 @@ const EXAMPLES: Partial<Record<MirrorAction, readonly string[]>> = {
   failover: ['orders --link west --dry-run', '--pattern ".*" --link west --wait=10m'],
   'reverse-and-start-mirror': ['orders --link twin --wait'],
   'reverse-and-pause-mirror': ['orders --link twin --wait'],
-  'truncate-and-restore': ['orders --link twin --export-divergent', 'orders --link twin --recopy --dry-run'],
+  'truncate-and-restore': ['orders --link twin --wait', 'orders --link twin --recopy --dry-run'],
 }
 
 export const actionOption = ({ field, summary }: { readonly field: string; readonly summary: string }): OptionRow => ({

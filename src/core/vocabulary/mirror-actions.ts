@@ -26,7 +26,10 @@ export const mirrorActionOptions = {
   },
   requireCut: { field: 'require_cut', summary: 'refuse the failover if a consistency set would not end at its cut' },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
-  exportDivergent: { field: 'export_divergent', summary: 'export the divergent records before truncating them' },
+  exportDivergent: {
+    field: 'export_divergent',
+    summary: 'no effect, because a restore always exports the divergent records',
+  },
   recopy: {
     field: 'recopy',
     summary: 'replace a diverged topic by a new mirror, if it cannot be truncated',

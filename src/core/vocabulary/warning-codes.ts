@@ -207,6 +207,21 @@ const rows = {
     drill: 'WARNING',
     meaning: 'A restore or repair truncates more than the divergent records, or exports them.',
   },
+  PRIMARY_RESTORED: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'A restore would make a mirror of the cluster that has taken over last, and remove its new records.',
+  },
+  RECORDS_NOT_EXPORTED: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'A restore would remove records that are neither on the other cluster nor in an export.',
+  },
+  GROUP_OFFSETS_DELETED: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'A recopy would delete group offsets that the nodes cannot read, or may not commit again.',
+  },
   STILL_WRITTEN: {
     scope: 'topic',
     drill: 'WARNING',

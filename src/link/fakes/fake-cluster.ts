@@ -14,6 +14,7 @@ import {
   type CreateTopicFailure,
   type CreateTopicOptions,
   type CreateTopicResult,
+  DeletionRefused,
   type DestinationAdapter,
   type DestinationAdmin,
   type DestinationTopic,
@@ -72,6 +73,8 @@ export class FakeCluster {
   /** Groups of this cluster: offsets by topic/partition, and whether members hold the group. */
   readonly groups: FakeGroups = new Map()
   readonly shareGroups: FakeGroups = new Map()
+  /** Only the deletion itself shows that a policy has `forbidden` it. */
+  deletions: 'allowed' | 'disabled' | 'forbidden' = 'allowed'
   /** Why every new topic is refused. */
   refusalOfAll: string | undefined
   readonly groupConfigs = new FakeGroupConfigs()
@@ -174,6 +177,8 @@ export class FakeCluster {
   deleteTopic(name: string): void {
     const topic = this.topicNamed(name)
     if (topic) this.topics.delete(topic.topicId)
+    for (const { offsets } of [...this.groups.values(), ...this.shareGroups.values()])
+      for (const [place, offset] of offsets) if (offset.topic === name) offsets.delete(place)
     this.#changed()
   }
 
@@ -204,8 +209,10 @@ export class FakeCluster {
       abortTransactions: topic => process.effect('abort transactions', () => this.coordinator(topic)),
       appendAbortMarkers: async (...place) => (await (await open(...place)).abortOpenTransactions()).length,
       configKeysOf: topicId => [...(this.topics.get(topicId)?.configs.keys() ?? [])],
+      deletionRefusal: async () => (this.deletions === 'disabled' ? 'delete.topic.enable is false' : undefined),
       removeReplaced: async ({ name }, evidence) => {
         checkReplacement(name, evidence)
+        if (this.deletions !== 'allowed') throw new DeletionRefused(`deletions are ${this.deletions}`)
         await process.effect('delete topic', () => this.deleteTopic(name))
       },
       get adoption() {

@@ -52,6 +52,8 @@ export class PeerCluster {
   readonly exports: Exported[] = []
   /** Otherwise a test sets the ACLs of `asSource` apart from those of the cluster. */
   showsAcls = false
+  /** Why no export can be created. */
+  exportProblem: string | undefined
   process: CrashingProcess
   engine: Engine
   readonly #remote: () => PeerCluster
@@ -140,6 +142,9 @@ export class PeerCluster {
     const pathOf = ({ topic, partition, baseOffset }: ExportedTail) => `${topic}/${partition}/${baseOffset}`
     return {
       pathOf,
+      assertWritable: async () => {
+        if (this.exportProblem) throw new Error(this.exportProblem)
+      },
       write: async (tail, parts) => {
         const copies: Buffer[] = []
         for await (const part of parts) copies.push(Buffer.from(part))

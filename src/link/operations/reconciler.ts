@@ -19,6 +19,7 @@ import { changeFence, wantedFence } from './mirrors/change-fence.ts'
 import { finishMirrorCreation } from './mirrors/create-mirror.ts'
 import { forgetDeletedTopics } from './mirrors/forget-deleted-topics.ts'
 import { continueRestore, isRestoring } from './restore/continue-restore.ts'
+import { KEPT_OFFSETS_POLL_MS, returnOffsets, topicsWithKeptOffsets } from './restore/return-offsets.ts'
 import { advanceRetentionHold, isRetentionHeld, RETENTION_HOLD_POLL_MS } from './stop/retention-hold.ts'
 import { advanceRetryWindow, RETRY_WINDOW_POLL_MS } from './stop/retry-window.ts'
 
@@ -45,6 +46,7 @@ export class Reconciler {
   #again = false
   #retry: Timer | undefined
   readonly #polls = new Map<Poll, Timer>()
+  #offsetsPoll: Timer | undefined
   #stopped = false
 
   constructor(context: OperationContext) {
@@ -78,6 +80,7 @@ export class Reconciler {
     this.#stopped = true
     this.#retry?.cancel()
     for (const timer of this.#polls.values()) timer.cancel()
+    this.#offsetsPoll?.cancel()
     await this.#running
     await Promise.all([...this.#runtimes.values()].map(runtime => runtime.close()))
     await Promise.all(this.#continuing.values())
@@ -150,6 +153,7 @@ export class Reconciler {
       )
     }
     for (const poll of POLLS) this.#schedule(poll)
+    this.#returnOffsets()
     this.#withdrawAccess()
     for (const { linkId, deletingSinceMs } of desired.links()) {
       if (deletingSinceMs === undefined || desired.problemOf(linkId) !== undefined) continue
@@ -183,6 +187,21 @@ export class Reconciler {
       this.#schedule(poll)
     })
     this.#polls.set(poll, timer)
+  }
+
+  /** Nothing notifies the coordinator when a new copy has reached a group's offset. */
+  #returnOffsets(): void {
+    const context = this.#context
+    if (this.#stopped || !context.coordinates()) return
+    const topics = [...context.desired.links()]
+      .filter(({ linkId }) => context.desired.problemOf(linkId) === undefined)
+      .flatMap(({ linkId }) => topicsWithKeptOffsets(context, linkId))
+    for (const id of topics) this.#continue(`offsets of ${mirrorQueue(id)}`, () => returnOffsets(context, id))
+    if (topics.length === 0) return
+    this.#offsetsPoll ??= context.clock.after(KEPT_OFFSETS_POLL_MS, () => {
+      this.#offsetsPoll = undefined
+      this.#returnOffsets()
+    })
   }
 
   /** The stops of one link run as one set, and so do its restores. */

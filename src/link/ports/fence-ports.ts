@@ -104,9 +104,17 @@ export interface Takeover {
   readonly adoption?: Adoption | undefined
   /** The configs that the topic overrides. */
   configKeysOf(topicId: Uuid): readonly string[]
-  /** Deletes the topic with this id. Resolves when `Destination.topicById` no longer shows it. */
+  /** Why the cluster is known to refuse the deletion of this topic, with the remedy. Changes nothing. */
+  deletionRefusal(topic: string): Promise<string | undefined>
+  /**
+   * Deletes the topic with this id. Resolves when `Destination.topicById` no longer shows it. After any rejection but
+   * DeletionRefused, the deletion may still take effect.
+   */
   removeReplaced(topic: { readonly name: string; readonly topicId: Uuid }, evidence: ReplacementEvidence): Promise<void>
 }
+
+/** The cluster has refused to delete a topic. The message is a clause with the cause. */
+export class DeletionRefused extends Error {}
 
 export interface AdoptedLogs {
   readonly topicId: Uuid

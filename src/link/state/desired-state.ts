@@ -7,6 +7,7 @@ import type { ClearedOffset, ClearedOffsetsRecord } from './records/cleared-offs
 import type { CutRecord } from './records/cut-record.ts'
 import type { GroupConfigsRecord } from './records/group-configs-record.ts'
 import type { GroupOffsetsRecord, WrittenOffset } from './records/group-offsets-record.ts'
+import type { KeptOffsetsRecord } from './records/kept-offsets-record.ts'
 import type { LinkRecord } from './records/link-record.ts'
 import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
 import type { MirrorRecord } from './records/mirror-record.ts'
@@ -20,6 +21,7 @@ import {
   cutKey,
   groupConfigsKey,
   groupOffsetsKey,
+  keptOffsetsKey,
   linkKey,
   mirrorCreationKey,
   mirrorKey,
@@ -46,6 +48,7 @@ export class DesiredState {
   readonly #groupOffsets = new Map<string, GroupOffsetsRecord>()
   readonly #groupConfigs = new Map<string, GroupConfigsRecord>()
   readonly #clearedOffsets = new Map<string, ClearedOffsetsRecord>()
+  readonly #keptOffsets = new Map<string, KeptOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
   readonly #commonAcls = new Map<string, OwnedAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
@@ -95,6 +98,8 @@ export class DesiredState {
         this.#creatingLinks.add(linkId)
         return this.#readable(mirrorCreationKey(linkId, mirrorTopic), text => this.#creations.set(text, change.record))
       }
+      case 'kept-offsets':
+        return this.#readable(keptOffsetsKey(change.record), text => this.#keptOffsets.set(text, change.record))
       case 'source-epochs':
         return this.#applyEpochs(change.record)
       case 'owned-acl': {
@@ -243,6 +248,11 @@ export class DesiredState {
     ]
   }
 
+  /** The group offsets that wait for the new copy of their topic. */
+  keptOffsets(linkId: Uuid): KeptOffsetsRecord[] {
+    return [...this.#keptOffsets.values()].filter(record => record.linkId === linkId)
+  }
+
   recovery(linkId: Uuid): RecoveryRecord | undefined {
     return this.#recoveries.get(stateKeyText(recoveryKey(linkId)))
   }
@@ -335,6 +345,7 @@ export class DesiredState {
       this.#groupOffsets.delete(text)
       this.#groupConfigs.delete(text)
       this.#clearedOffsets.delete(text)
+      this.#keptOffsets.delete(text)
       this.#ownedAcls.delete(text)
       this.#commonAcls.delete(text)
       this.#recoveries.delete(text)

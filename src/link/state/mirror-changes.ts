@@ -13,7 +13,7 @@ import type { MirrorRecord, PartitionFailure } from './records/mirror-record.ts'
 import { encodeMirrorRecord } from './records/mirror-record-codec.ts'
 import { isOrdinaryLog } from './records/mirror-topic-state.ts'
 import { mirrorStateRecord, tombstone } from './records/record-codec.ts'
-import { mirrorKey } from './records/state-key.ts'
+import { mirrorCreationKey, mirrorKey } from './records/state-key.ts'
 import type { StateJournal } from './state-journal.ts'
 import { type TransitionDetail, transition } from './transition.ts'
 
@@ -34,12 +34,17 @@ interface MirrorChangesOptions {
   readonly remember?: FenceAdmin['remember']
 }
 
+/** How long after its failure a request to delete a topic can still take effect. */
+const LATE_DELETION_MS = 30_000
+
 export class MirrorChanges {
   readonly #desired: DesiredState
   readonly #journal: StateJournal
   readonly #clock: Clock
   readonly #remember: FenceAdmin['remember']
   readonly #queues = new KeyedQueues()
+  /** By topic id, on the monotonic clock. */
+  readonly #lateDeletionsUntilMs = new Map<Uuid, number>()
   /** Also counts the records in flight. */
   #lastSerial = 0
 
@@ -159,6 +164,33 @@ export class MirrorChanges {
     await this.#queues.run(mirrorIdText(record), () =>
       this.#journal.append([mirrorStateRecord(this.#numbered(record)), ...more]),
     )
+  }
+
+  /** Notes that the deletion of a replaced topic has had no definite response. */
+  expectLateDeletion(topicId: Uuid): void {
+    const nowMs = this.#clock.monotonicMs()
+    for (const [id, untilMs] of this.#lateDeletionsUntilMs) if (untilMs <= nowMs) this.#lateDeletionsUntilMs.delete(id)
+    this.#lateDeletionsUntilMs.set(topicId, nowMs + LATE_DELETION_MS)
+  }
+
+  expectsLateDeletion(topicId: Uuid): boolean {
+    return this.#clock.monotonicMs() < (this.#lateDeletionsUntilMs.get(topicId) ?? Number.NEGATIVE_INFINITY)
+  }
+
+  /**
+   * Deletes the intent that replaces the mirror's topic. No deletion of the topic may be in flight. With `givenUp`, the
+   * same write cancels its restore, which would otherwise fence the topic again. The source of a reverse stays read-only.
+   */
+  withdrawReplacement(id: MirrorId, givenUp?: string): Promise<void> {
+    return this.#queues.run(mirrorIdText(id), async () => {
+      await this.#journal.certain()
+      const record = this.#find(id)
+      const cancelled =
+        givenUp !== undefined && record?.restore && !record.reversal
+          ? [mirrorStateRecord({ ...record, reason: givenUp, restore: { ...record.restore, givenUp } })]
+          : []
+      await this.#journal.append([tombstone(mirrorCreationKey(id.linkId, id.mirrorTopic)), ...cancelled])
+    })
   }
 
   async idle(): Promise<void> {

@@ -1,54 +1,15 @@
 /** Restores that cannot truncate: a topic resumes at its end, or is replaced by a new mirror after an export. */
 
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { ZERO_UUID } from '../../core/uuid.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
-import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { createAcls, hasAcl } from '../fakes/acl-notation.ts'
+import { exportOf, failedOver, idOf, restore } from '../fakes/diverged-peers.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
-
-/**
- * East cannot truncate, and west has been failed over. In partition 0, west has mirrored three records and has two of its
- * own. Partition 1 has five common records, and half as many stranded ones.
- */
-async function failedOver(t?: TestContext, stranded = 4): Promise<PeerFixture> {
-  const fixture = new PeerFixture()
-  t?.after(() => fixture.stop())
-  const { east, west } = fixture
-  east.cluster.canTruncate = false
-  east.cluster.defaultConfigs.set('retention.ms', '-1')
-  await fixture.start()
-  east.cluster.defaultConfigs.set('min.insync.replicas', '1')
-  east.cluster.addTopic('orders', 2)
-  east.cluster.alterConfigs(
-    east.cluster.topicNamed('orders')?.topicId ?? ZERO_UUID,
-    new Map([['min.insync.replicas', '2']]),
-  )
-  east.write('orders', batchAt(0, 3))
-  east.write('orders', batchAt(0, 5), 1)
-  await west.engine.createMirror('twin', mirrorRequest('orders'))
-  await fixture.pass(1000)
-  await runAction(west, 'failover')
-  await fixture.pass(500)
-  if (stranded > 0) east.write('orders', batchAt(3, stranded, { timeMs: 2000 }))
-  if (stranded > 0) east.write('orders', batchAt(5, stranded / 2, { timeMs: 2000 }), 1)
-  west.write('orders', batchAt(3, 2, { timeMs: 3000 }))
-  return fixture
-}
-
-const restore = (fixture: PeerFixture, options: Parameters<typeof runAction>[2] = {}) =>
-  responded(fixture, runAction(fixture.east, 'truncate-and-restore', options))
-
-const exportOf = (row: AlterMirrorRow | undefined) => {
-  ok(row?.recopy, row?.errorMessage ?? 'no recopy')
-  const { topicId, ranges } = row.recopy
-  return ranges.map(({ kind: _, ...range }) => ({ topicId, ...range }))
-}
-const idOf = ({ east }: PeerFixture) => east.cluster.topicNamed('orders')?.topicId
 
 test('a topic that ends at the common offset resumes there, also with the option to recopy', async t => {
   const fixture = await failedOver(t, 0)
@@ -138,20 +99,6 @@ test('history that the new primary lacks must be exported too', async t => {
   )
 })
 
-test('a recopy names the offsets of the groups that the link does not sync, as far as the logs agree', async t => {
-  const fixture = await failedOver(t)
-  fixture.east.cluster.commit('audit', [{ topic: 'orders', partition: 0, offset: 2, metadata: '' }])
-  fixture.east.cluster.commit(
-    'billing',
-    [6, 5].map((offset, partition) => ({ topic: 'orders', partition, offset, metadata: '' })),
-  )
-  const row = await restore(fixture, { recopy: true, validateOnly: true })
-  match(
-    String(textsOf(row?.warnings ?? [])),
-    /lose their offsets in orders with the topic: "audit" \(partition 0 at 2\), "billing" \(partition 0 at 3, partition 1 at 5\)/,
-  )
-})
-
 test("the stranded range begins with a transaction that the peer's failover has aborted, however long ago", async t => {
   const fixture = new PeerFixture()
   t.after(() => fixture.stop())
@@ -182,24 +129,6 @@ test('a stranded marker needs a new copy, but no export', async t => {
   fixture.east.write('orders', buildEndMarker({ ...marker, leaderEpoch: 0, timestamp: 1n }))
   equal((await restore(fixture))?.errorName, 'MIRROR_NEEDS_RECOPY')
   deepEqual((await restore(fixture, { recopy: true }))?.recopy?.ranges, [])
-})
-
-test('a failover is refused once the replacement is recorded, and a later write keeps the topic', async t => {
-  const fixture = await failedOver(t)
-  const { east } = fixture
-  const topicId = idOf(fixture)
-  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
-  const { deleteTopic } = east.cluster
-  east.cluster.deleteTopic = () => {
-    throw new Error('the controller does not respond')
-  }
-  equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
-  match((await responded(fixture, runAction(east, 'failover')))?.errorMessage ?? '', /being replaced/)
-  equal(east.isWritable('orders'), false)
-  east.cluster.topicNamed('orders')?.logs[1]?.append(batchAt(7, 1))
-  east.cluster.deleteTopic = deleteTopic
-  await fixture.pass(30_000, 3000)
-  deepEqual([idOf(fixture), east.end('orders', 1), east.isWritable('orders')], [topicId, 8, true])
 })
 
 test('a topic stays read-only for its export, until it is replaced or failed over', async t => {
@@ -333,6 +262,7 @@ test('sweep: a recopy that is killed anywhere is finished, or leaves the topic w
       const fixture = await failedOver()
       const { east, west } = fixture
       const topicId = idOf(fixture)
+      east.cluster.commit('billing', [{ topic: 'orders', partition: 0, offset: 6, metadata: '' }])
       const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
       east.process.planCrash({ at, side })
       const response = runAction(east, 'truncate-and-restore', { recopy: true, exported }).catch(() => {})
@@ -342,6 +272,8 @@ test('sweep: a recopy that is killed anywhere is finished, or leaves the topic w
       const killedAt = `${side} ${at}: ${effects.at(-1)}`
       await east.start()
       await fixture.pass(16_000, 4000)
+      const offset = east.cluster.groups.get('billing')?.offsets.get('orders/0')?.offset
+      equal(offset, idOf(fixture) === topicId ? 6 : 3, killedAt)
       if (idOf(fixture) === topicId) deepEqual([east.isWritable('orders'), east.end('orders')], [true, 7], killedAt)
       else {
         deepEqual([east.status('orders'), east.contents('orders')], ['ACTIVE', west.contents('orders')], killedAt)
@@ -351,7 +283,7 @@ test('sweep: a recopy that is killed anywhere is finished, or leaves the topic w
       if (!killed) break
       reached.push(`${side}: ${effects.at(-1)}`)
     }
-  for (const effect of ['append state', 'take over', 'delete topic', 'create topic'])
+  for (const effect of ['append state', 'take over', 'delete topic', 'create topic', 'commit group offsets'])
     for (const side of ['before', 'after']) ok(reached.includes(`${side}: ${effect}`), `${side}: ${effect}`)
 })
 

@@ -15,10 +15,12 @@ import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 /** More effects than a restore has. */
 const effectsMax = 40
 
+const EITHER_SIDE = { accept: ['PRIMARY_RESTORED'] }
+
 const request = (
   side: PeerCluster,
   action: 'failover' | 'truncate-and-restore',
-  more: { exportDivergent?: boolean } = {},
+  more: { accept?: readonly string[] } = {},
 ) => side.engine.alterMirrors('twin', action, { selection: { names: ['orders'] }, validateOnly: false, ...more })
 
 async function mirrored(): Promise<PeerFixture> {
@@ -42,7 +44,7 @@ test('sweep: a restore that is killed anywhere is finished, or was never begun',
       east.write('orders', batchAt(3, 4, { producerId: 1n }))
       west.write('orders', batchAt(3, 2, { producerId: 2n }))
       east.process.planCrash({ at, side })
-      const response = request(east, 'truncate-and-restore', { exportDivergent: true }).catch(() => {})
+      const response = request(east, 'truncate-and-restore').catch(() => {})
       await fixture.pass(2000)
       await response
       const { killed, effects } = east.process
@@ -77,7 +79,7 @@ async function step(fixture: PeerFixture, random: Random, acknowledged: bigint[]
   }
   if (chance < 0.8) {
     const action = chance < 0.55 ? 'failover' : 'truncate-and-restore'
-    const response = request(side, action, { exportDivergent: true }).catch(() => [])
+    const response = request(side, action, EITHER_SIDE).catch(() => [])
     await fixture.pass(1000)
     const [row] = await response
     return `${clusterId} ${action} ${row?.errorMessage ?? row?.messagesTruncated ?? ''}`
@@ -108,7 +110,7 @@ test('sweep: after any history of failovers, restores and crashes both are made 
     // Whoever wants one writer gets it.
     if (!east.isWritable('orders') && !west.isWritable('orders')) await request(west, 'failover')
     if (east.isWritable('orders') && west.isWritable('orders')) {
-      const [row] = await request(east, 'truncate-and-restore', { exportDivergent: true })
+      const [row] = await request(east, 'truncate-and-restore', EITHER_SIDE)
       equal(row?.errorMessage ?? '', '', message)
     }
     await fixture.pass(20_000, 2000)

@@ -15,8 +15,8 @@ const overridden = new Map([
   ['retention.ms', '-1'],
 ])
 
-const request = (side: PeerCluster, action: 'failover' | 'truncate-and-restore') =>
-  side.engine.alterMirrors('twin', action, { selection: { names: ['orders'] }, validateOnly: false })
+const request = (side: PeerCluster, action: 'failover' | 'truncate-and-restore', accept: readonly string[] = []) =>
+  side.engine.alterMirrors('twin', action, { selection: { names: ['orders'] }, validateOnly: false, accept })
 
 /** East is a joined cluster whose topic has a retention of its own; west took over from it. */
 async function diverged(): Promise<PeerFixture> {
@@ -101,10 +101,10 @@ for (const [origin, { prepare, kept }] of Object.entries(origins))
     // The second round starts from a STOPPED record. Each request is repeated behind the fence, after a crash.
     for (const round of ['first', 'second']) {
       east.process.failNext('take over', new Error('a copy is being made'))
-      await request(east, 'truncate-and-restore')
+      await request(east, 'truncate-and-restore', ['PRIMARY_RESTORED'])
       await east.start()
       await fixture.settle()
-      await request(east, 'truncate-and-restore')
+      await request(east, 'truncate-and-restore', ['PRIMARY_RESTORED'])
       await fixture.pass(3000)
       deepEqual([east.status('orders'), east.cluster.fence.acls.get('orders')], ['ACTIVE', ['allow', 'deny']], round)
       await request(east, 'failover')

@@ -10,7 +10,7 @@ import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 const restore = (
   side: PeerCluster,
   names: string[],
-  more: { validateOnly?: boolean; paused?: boolean; exportDivergent?: boolean } = {},
+  more: { validateOnly?: boolean; paused?: boolean; exportDivergent?: boolean; accept?: readonly string[] } = {},
 ) => side.engine.alterMirrors('twin', 'truncate-and-restore', { selection: { names }, validateOnly: false, ...more })
 
 const failOver = (side: PeerCluster, ...names: string[]) =>
@@ -349,7 +349,7 @@ test('roles change again and again, and nothing that was acknowledged since the 
   await fixture.pass(1000)
   await failOver(fixture.west, 'orders')
   await fixture.pass(500)
-  const [again] = await restore(fixture.west, ['orders'])
+  const [again] = await restore(fixture.west, ['orders'], { accept: ['PRIMARY_RESTORED'] })
   equal(again?.messagesTruncated, 0)
   await fixture.pass(2000)
   equal(fixture.west.status('orders'), 'ACTIVE')

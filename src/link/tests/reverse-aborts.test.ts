@@ -166,7 +166,7 @@ test('of a fork whose mirror had nothing when it stopped either side can be rest
     west.write('news', batchAt(0, 2, { producerId: 8n }))
     for (const side of [east, west]) side.asSource.failure = undefined
     await fixture.pass(6000)
-    const options = { selection: { names: ['news'] }, exportDivergent: true }
+    const options = { selection: { names: ['news'] }, accept: ['PRIMARY_RESTORED'] }
     const row = await responded(fixture, runAction(fixture[restored], 'truncate-and-restore', options))
     deepEqual([row?.errorMessage, row?.messagesTruncated], [null, restored === 'east' ? 7 : 2])
     await fixture.pass(4000)
@@ -197,7 +197,7 @@ test('a link that is deleted at the mirror, and created again, leaves the source
     if (!isRequested) {
       deepEqual(writable(fixture), [true, true])
       equal(east.engine.incidentCounts().get('fork'), 1)
-      const [row] = await runAction(east, 'truncate-and-restore')
+      const [row] = await runAction(east, 'truncate-and-restore', { accept: ['PRIMARY_RESTORED'] })
       equal(row?.errorMessage, null)
       await fixture.pass(4000)
       deepEqual([writable(fixture), east.status('orders')], [[true, false], 'ACTIVE'])

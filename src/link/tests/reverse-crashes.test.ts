@@ -71,7 +71,7 @@ async function step(fixture: PeerFixture, random: () => number, acknowledged: bi
     const action = chance < 0.6 ? actions[0] : chance < 0.67 ? actions[1] : actions[2]
     const row = await responded(
       fixture,
-      runAction(side, action, action === actions[2] ? { exportDivergent: true } : {}),
+      runAction(side, action, action === actions[2] ? { accept: ['PRIMARY_RESTORED'] } : {}),
     ).catch(() => undefined)
     return `${clusterId} ${action} ${row?.errorMessage ?? ''}`
   }
@@ -98,7 +98,7 @@ test('sweep: after any history of reverses, failovers, restores and crashes ther
     const isDone = () => writable(fixture).filter(Boolean).length === 1 && states(fixture).includes('ACTIVE')
     if (!isDone()) {
       const loser = east.isWritable('orders') && !west.isWritable('orders') ? west : east
-      const row = await responded(fixture, runAction(loser, 'truncate-and-restore', { exportDivergent: true }))
+      const row = await responded(fixture, runAction(loser, 'truncate-and-restore', { accept: ['PRIMARY_RESTORED'] }))
       equal(row?.errorMessage ?? '', '', `${message} | ${states(fixture)} ${writable(fixture)}`)
       await fixture.pass(20_000, 1000)
     }

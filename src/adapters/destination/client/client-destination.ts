@@ -39,7 +39,7 @@ import { ClientTakeover } from './client-takeover.ts'
 import { ClientFence } from './fence/client-fence.ts'
 import type { Members, Membership } from './members/members.ts'
 import { clientStateTopicName } from './members/names.ts'
-import { missingAccess, missingAsStandby } from './missing-access.ts'
+import { missingAccess, missingAsStandby, missingToDelete } from './missing-access.ts'
 import { FillerWatch } from './preview/filler-watch.ts'
 import { previewCopy } from './preview/mirror-preview.ts'
 import { SearchWatch } from './preview/search-watch.ts'
@@ -158,6 +158,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     fence,
     appender,
     missingAccess: (topic, replacesDeny) => missingAccess(parts, topic, replacesDeny),
+    missingToDelete: topic => missingToDelete(parts, topic),
     clock,
   })
 

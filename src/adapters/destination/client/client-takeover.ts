@@ -6,11 +6,11 @@
 import { Batcher } from '../../../core/async/batcher.ts'
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { type Clock, sharedSleep } from '../../../core/async/clock.ts'
-import type { Uuid } from '../../../core/uuid.ts'
+import { randomUuid, type Uuid } from '../../../core/uuid.ts'
 import { checkReplacement, type ReplacementEvidence } from '../../../core/vocabulary/evidence.ts'
+import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
 import { deleteTopics } from '../../../kafka/client/topic-requests.ts'
-import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import type {
   AbortedTransactions,
   AdoptedLogs,
@@ -20,8 +20,8 @@ import type {
   ReverseLimits,
   Takeover,
 } from '../../../link/ports/index.ts'
-import { requireSuccess } from '../controller-batches.ts'
 import { TransactionAborts } from '../joined/transaction-aborts.ts'
+import { refusalOfProbe, requireDeleted } from '../topic-deletion.ts'
 import type { ClientAppender, SettledLog } from './append/writer-ports.ts'
 import type { ClusterCache } from './cache/cluster-cache.ts'
 import { changeTopicsWithinQuota } from './cache/controller-requests.ts'
@@ -35,6 +35,7 @@ export interface ClientTakeoverOptions {
   readonly appender: Pick<ClientAppender, 'adopt' | 'settledLog'>
   /** Why the nodes could not write a mirror of this name, each with its remedy. */
   readonly missingAccess: (topic: string, replacesDeny: boolean) => Promise<readonly string[]>
+  readonly missingToDelete: (topic: string) => Promise<readonly string[]>
   readonly clock: Clock
 }
 
@@ -183,6 +184,18 @@ export class ClientTakeover implements Takeover, Adoption, LeadershipTransfer {
     return [...(this.#options.cache.configs.of(topicId)?.keys() ?? [])]
   }
 
+  async deletionRefusal(topic: string): Promise<string | undefined> {
+    const { client, missingToDelete } = this.#options
+    const probed = { reason: 'ownership_record', recorded: [VALIDATION_TOPIC] } as const
+    const [[missing], [result]] = await Promise.all([
+      missingToDelete(topic),
+      changeTopicsWithinQuota(client, (to, signal) =>
+        deleteTopics(to, [VALIDATION_TOPIC], probed, { topicIds: [randomUuid()], signal }),
+      ),
+    ])
+    return missing ?? refusalOfProbe(result)
+  }
+
   async removeReplaced(topic: Omit<DestinationTopic, 'partitions'>, evidence: ReplacementEvidence): Promise<void> {
     const { client, cache } = this.#options
     checkReplacement(topic.name, evidence)
@@ -190,9 +203,7 @@ export class ClientTakeover implements Takeover, Adoption, LeadershipTransfer {
     const [result] = await changeTopicsWithinQuota(client, (to, signal) =>
       deleteTopics(to, [topic.name], requested, { topicIds: [topic.topicId], signal }),
     )
-    if (!result) throw new Error('the controller returned no result')
-    if (result.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID)
-      requireSuccess(result, `topic ${topic.name} could not be deleted`)
+    requireDeleted(topic.name, result)
     cache.topics.remove(topic)
   }
 

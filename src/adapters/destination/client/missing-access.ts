@@ -24,6 +24,24 @@ export function missingAccess(parts: Parts, topic: string, replacesDeny = false)
   return missingOnTopic(parts, topic, { operations, replacesDeny }).catch(() => [])
 }
 
+/** Empty if the nodes may delete the topic once they have fenced it. Rejects if that is unknown. */
+export async function missingToDelete({ fence: { acls }, missingOn }: Parts, topic: string): Promise<string[]> {
+  const isGranted = acls.grantsItself && !denialsOf(acls)(AclResource.TOPIC, topic, 'DELETE')
+  return isGranted ? [] : await missingOn(topic, ['DELETE'])
+}
+
+/** The ALLOW that the nodes give themselves does not override a DENY. */
+function denialsOf(acls: ClientFence['acls']) {
+  const denies = acls.deniesOfNodes()
+  return (resourceType: number, name: string, operation: AclOperationName): boolean =>
+    denies.some(
+      acl =>
+        acl.resourceType === resourceType &&
+        (acl.operation === AclOperation[operation] || acl.operation === ALL_OPERATIONS) &&
+        coversName(acl, name),
+    )
+}
+
 /** What the nodes would lack after a switchover or a failback. Rejects if that is unknown. */
 export async function missingAsStandby(
   parts: Parts & { readonly missingOnGroups: (groupIds: readonly string[]) => Promise<string[]> },
@@ -32,15 +50,7 @@ export async function missingAsStandby(
   const { acls } = parts.fence
   // A failback creates a diverged topic again.
   const needed: readonly AclOperationName[] = parts.cache.facts.mayCreateTopics ? OPERATIONS : [...OPERATIONS, 'CREATE']
-  // The ALLOW that the nodes give themselves does not override a DENY.
-  const denies = acls.deniesOfNodes()
-  const isDenied = (resourceType: number, name: string, operation: AclOperationName): boolean =>
-    denies.some(
-      acl =>
-        acl.resourceType === resourceType &&
-        (acl.operation === AclOperation[operation] || acl.operation === ALL_OPERATIONS) &&
-        coversName(acl, name),
-    )
+  const isDenied = denialsOf(acls)
   const ofTopic = (topic: string): Promise<string[]> => {
     const operations = needed.filter(one => !acls.grantsItself || isDenied(AclResource.TOPIC, topic, one))
     return missingOnTopic(parts, topic, { operations, replacesDeny: false })

@@ -47,6 +47,7 @@ const cases: Record<string, (fixture: Fixture) => Promise<void>> = {
         { name: 'orders', topicId },
         { reason: 'replaced', recordedEnds: [5], presentEnds },
       )
+    equal(await destination.takeover.deletionRefusal('orders'), undefined)
     await rejects(remove([6]), /the evidence does not permit it/)
     ok(destination.topicById(topicId))
     await remove([5])

@@ -3,11 +3,13 @@
  * coordinators over the network.
  */
 
+import { AclOperation } from '../../../broker/metadata/authorizer.ts'
 import type { ClusterCommands } from '../../../broker/metadata/cluster-commands.ts'
 import type { Controller, NewTopic } from '../../../broker/metadata/controller-port.ts'
 import { isJavaBroker, isLockstepNode, lockstepNode } from '../../../broker/metadata/lockstep-nodes.ts'
 import type { TopicImage } from '../../../broker/metadata/metadata-image.ts'
 import { topicByName } from '../../../broker/metadata/metadata-image.ts'
+import { missingPermission } from '../../../broker/metadata/missing-permission.ts'
 import {
   assignableJavaBrokers,
   firstPlaces,
@@ -23,6 +25,7 @@ import type { Random } from '../../../core/async/random.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { type Condition, condition } from '../../../core/vocabulary/health-reasons.ts'
 import type { BrokerClient } from '../../../kafka/client/broker-client.ts'
+import { OPERATIONS_OMITTED, requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import type { Connections } from '../../../kafka/client/shared-requests.ts'
 import { asValidation, outlastThrottle } from '../../../kafka/network/mutation-quota.ts'
 import { hasProducerState } from '../../../kafka/protocol/batches/reset-marker.ts'
@@ -109,6 +112,7 @@ export class JoinedDestination extends ClusterDestination implements Destination
       abortTransactions: (topic, producerIds) => transactions.abort(topic, producerIds),
       appendAbortMarkers: (topicId, partition) => this.appendAbortMarkers(topicId, partition),
       configKeysOf: topicId => this.configKeysOf(topicId),
+      deletionRefusal: topic => this.deletionRefusal(topic),
       removeReplaced: (topic, evidence) => this.removeReplaced(topic, evidence),
       transfer: fence,
     }
@@ -222,6 +226,19 @@ export class JoinedDestination extends ClusterDestination implements Destination
     const isRetried = result.reason === 'unknown' || (options.isReplacement && result.reason !== 'invalid')
     if (createsAcls && !isRetried) await fence.unguard(request.name, request.operatorAcls)
     return { ...result, message: explainFenceRefusal(result.message, fence.configsOf(new Map(), request.fence)) }
+  }
+
+  override async deletionRefusal(topic: string): Promise<string | undefined> {
+    const { controller, brokers } = this.#options
+    const [broker] = joinedView(() => controller.image).kafkaBrokers()
+    const describe = async (id: number) =>
+      await requestMetadata(await brokers.to(id), [topic], { withPermissions: true })
+    // A broker that is down must not prevent a failback. The deletion itself then shows a missing permission.
+    const described = broker === undefined ? undefined : await describe(broker.id).catch(() => undefined)
+    const allowed = described?.topics[0]?.topicAuthorizedOperations ?? OPERATIONS_OMITTED
+    const isDenied = allowed !== OPERATIONS_OMITTED && (allowed & (1 << AclOperation.DELETE)) === 0
+    if (isDenied) return missingPermission({ operation: 'DELETE', resource: 'TOPIC', name: topic })
+    return await super.deletionRefusal(topic)
   }
 
   async refusalWithoutFence(request: Parameters<ClusterDestination['createTopic']>[0]): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 /** The confirmation prompts of mirror actions, which state the impact that a dry run found. */
 
 import { durationText } from '../../../core/duration-text.ts'
+import { accepts } from '../../../core/vocabulary/losses.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import { endsAtCut } from '../../../rest/text/consistency-text.ts'
@@ -65,15 +66,13 @@ const recopy: Prompt = (rows, { link }) => [
   'The other cluster has the only complete copy until the mirroring has caught up.',
 ]
 
-const truncate: Prompt = (rows, { link, exportDivergent }) => {
-  // The repair of a failed mirror always exports.
-  const isRepair = rows.every(row => row.mirror_lags.some(lag => lag.partition_state === 'FAILED'))
-  return [
-    `Restoring ${counted(rows.length, 'topic')} as mirrors of link "${link}":`,
-    `${counted(sum(rows.map(row => row.messages_truncated)), 'record')} that the other cluster does not have will be`,
-    exportDivergent || isRepair ? 'exported and then truncated.' : 'truncated permanently.',
-  ]
-}
+const truncate: Prompt = (rows, options) => [
+  `Restoring ${counted(rows.length, 'topic')} as mirrors of link "${options.link}":`,
+  `${counted(sum(rows.map(row => row.messages_truncated)), 'record')} that the other cluster does not have will be`,
+  accepts(options, 'RECORDS_NOT_EXPORTED')
+    ? 'truncated, even if the node cannot export them.'
+    : 'exported and then truncated.',
+]
 
 export const PROMPTS: Partial<Record<MirrorAction, Prompt>> = {
   promote,

@@ -42,7 +42,7 @@ const FILES_SHOWN = 20
 
 export function checkRecopyOptions({ recopy, exportDir, exportHistory, dryRun }: RecopyOptions): void {
   if (!recopy && (exportDir !== undefined || exportHistory))
-    throw new UsageError('--export-dir and --export-history need --recopy. For a truncation, use --export-divergent')
+    throw new UsageError('--export-dir and --export-history need --recopy. The node exports a truncation itself')
   if (recopy && !dryRun && !exportDir)
     throw new UsageError('--recopy needs --export-dir, where it saves the records that only this cluster has')
 }
@@ -71,8 +71,7 @@ export function printRecopies(context: CommandContext, rows: readonly AlterRow[]
   context.terminal.out('\n')
   printText(
     context.terminal,
-    'The size and the time are estimates. The stranded and history offsets are exported first. Kafka deletes the ' +
-      'group offsets of a replaced topic, and only those of synced groups return. Note the offsets of any other group first.',
+    'The size and the time are estimates. The stranded and history offsets are exported first.',
   )
   context.terminal.out('\n')
 }

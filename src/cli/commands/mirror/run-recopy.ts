@@ -8,6 +8,7 @@ import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import type { TopicSelection } from '../../../admin/topic-selection.ts'
 import { listed } from '../../../core/listed.ts'
+import { hasCompleted } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow } from '../../../rest/schemas/mirrors.ts'
 import type { CommandContext } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'
@@ -66,7 +67,7 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
   const history = historyRefusal(dryRun, recopy)
   const chosen = accepted(preview)
   if (history !== undefined && chosen.length === 0) throw new Error(history)
-  // The warnings name group offsets that the recopy deletes, so they cannot wait for the result.
+  // The warnings name clients that the operator must stop, so they cannot wait for the result.
   const shown = new Set(chosen.flatMap(row => row.warnings))
   if (!(await recopy.confirm(chosen))) printWarnings(context, warningsOf(chosen))
   await checkExportDirectory(recopy)
@@ -74,7 +75,8 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
   const run = new Run(context, recopy, preview)
   try {
     await context.terminal.interruptible(signal =>
-      run.restoreAll(signal).catch(error => {
+      run.restoreAll(signal).catch(async error => {
+        await run.keepOnlyMirrors()
         if (!signal.aborted || error instanceof Interrupted) throw error
         throw new Interrupted('\nStopped. The copies that have begun continue.')
       }),
@@ -157,6 +159,21 @@ class Run {
         timeoutMs,
         startMs: performance.now(),
       })
+  }
+
+  /** After a failure, the acceptance of a restore does not prove that the topic has become a mirror. */
+  async keepOnlyMirrors(): Promise<void> {
+    const rows = accepted(this.results)
+    if (rows.length === 0) return
+    const mirrors = await this.#context.admin.listMirrors(this.#recopy.link).catch(() => [])
+    const restored = new Set(
+      mirrors.flatMap(mirror => (hasCompleted('truncate-and-restore', mirror) ? mirror.mirror_topic_name : [])),
+    )
+    const unfinished = {
+      error_code: UNAVAILABLE,
+      error_message: 'The restore was accepted, but the topic is not known to be a mirror yet.',
+    }
+    this.#keep(rows.filter(row => !restored.has(row.mirror_topic_name)).map(row => ({ ...row, ...unfinished })))
   }
 
   /** A pattern also selects the mirrors that an interrupted run has created. Their copies may still be incomplete. */

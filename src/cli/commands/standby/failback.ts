@@ -75,8 +75,10 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   const isWanted = ({ mirror_topic_name: topic }: AlterRow): boolean =>
     RESTORABLE.includes(mirrors.get(topic)?.mirror_status ?? 'STOPPED') &&
     (other?.mirrors.get(topic)?.mirror_status ?? 'STOPPED') === 'STOPPED'
+  // The operator who names the standby may choose the cluster that has taken over last, as after a test.
+  const accept = options.standby === undefined ? options.accept : [...(options.accept ?? []), 'PRIMARY_RESTORED']
   const send: Request = (more, selection = { pattern: '.*' }) =>
-    side.context.admin.alterMirrors(pair.name, RESTORE, selection, { recopy: true, accept: options.accept, ...more })
+    side.context.admin.alterMirrors(pair.name, RESTORE, selection, { recopy: true, accept, ...more })
   const preview = await previewOf(side, other, send)
   // A topic that the primary has recreated is accepted, so only a refusal shows that it is still gone.
   const gone = preview.filter(row => isRefused(row) && isDeleted(row.mirror_topic_name))
@@ -94,9 +96,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   }
   const impact = (chosen: readonly AlterRow[]): string =>
     `${sideText(side)} becomes the standby of ${otherText(pair, side)}. ` +
-    (PROMPTS[RESTORE]?.(chosen, { ...recopy, exportDivergent: true })
-      .filter(Boolean)
-      .join(' ') ?? '')
+    (PROMPTS[RESTORE]?.(chosen, recopy).filter(Boolean).join(' ') ?? '')
   if (options.dryRun) {
     announceDryRun(people)
     printRecopies(people, rows)

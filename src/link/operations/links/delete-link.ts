@@ -2,6 +2,7 @@
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { Phases } from '../../../core/async/phases.ts'
+import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { coded, distinct, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
@@ -20,6 +21,7 @@ import {
   commonAclKey,
   cutKey,
   groupOffsetsKey,
+  keptOffsetsKey,
   linkKey,
   mirrorKey,
   ownedAclKey,
@@ -39,6 +41,7 @@ import {
   failOverMirror,
 } from '../failover/run/run-failover.ts'
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
+import { returnOffsets, topicsWithKeptOffsets } from '../restore/return-offsets.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import { deletionWarnings, endRetryWindows } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
@@ -187,6 +190,15 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
   const ofStops = await failOverAll(context, linkId, { isPreview: false })
+  // The offsets that a recopy has kept go with the link too.
+  await mapAll(topicsWithKeptOffsets(context, linkId), id =>
+    returnOffsets(context, id).catch(error =>
+      context.logger.warn('could not commit the offsets that a recopy has kept', {
+        topic: id.mirrorTopic,
+        error: messageOf(error),
+      }),
+    ),
+  )
   const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
@@ -316,6 +328,7 @@ function deletionRecords(context: Context, { linkId }: LinkRecord): StateRecord[
     ...acls,
     ...common,
     ...context.desired.groupDetailKeysOf(linkId).map(tombstone),
+    ...context.desired.keptOffsets(linkId).map(kept => tombstone(keptOffsetsKey(kept))),
     ...recovery,
     ...cuts,
     tombstone(linkKey(linkId)),

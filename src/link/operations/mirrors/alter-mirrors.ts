@@ -10,8 +10,9 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { compareClusters } from '../comparison/compare-clusters.ts'
+import { groupReader, type KeepingRequest } from '../restore/keep-offsets.ts'
+import type { RestorePlan } from '../restore/plan-restore.ts'
 import { previewRestore, restoreMirror } from '../restore/restore-mirror.ts'
-import { reportUnsyncedOffsets } from '../restore/unsynced-offsets.ts'
 import type { ActionResult, RowReport } from '../stop/mirror-positions.ts'
 import { aclBlocker } from './acls-at-reverse.ts'
 import { type GroupGuard, groupGuard, reportGroups } from './group-report.ts'
@@ -28,7 +29,7 @@ import {
 import { pauseMirror, previewPause } from './pause-mirror.ts'
 import { assertAllPromotable, previewPromote, promoteMirror } from './promote-mirror.ts'
 import { hasDamage, previewDamaged, recopyDamaged } from './recopy-damaged.ts'
-import { recordReplacement } from './replace-topic.ts'
+import { assertReplaceable, replaceTopic } from './replace-topic.ts'
 import { previewResume, resumeMirror } from './resume-mirror.ts'
 import { assertAllReversible, previewReverse, reverseMirror } from './reverse-mirror.ts'
 import { schemasAtPromote } from './schemas-at-promote.ts'
@@ -73,7 +74,14 @@ export async function alterMirrors(
       ? compareClusters(context, { linkId: link.linkId, topics, timeoutMs })
       : []
   const report = await work.prepare?.(context, link, request)
-  const plan = { ...request, topics, work, phases: new Phases(context.clock), blocker }
+  const plan = {
+    ...request,
+    topics,
+    work,
+    phases: new Phases(context.clock),
+    blocker,
+    localGroups: groupReader(context, link.linkId),
+  }
   const groupsOf = (some: readonly string[]) => work.movesClients && reportGroups(context, link.linkId, some)
   // A rejected topic can spoil the report of the others, which does not matter to a poll: it waits for every topic.
   const early = request.isPoll ? groupsOf(topics) : undefined
@@ -133,7 +141,7 @@ function unitOf(
 }
 
 /** A request, with the state that its topics share. */
-interface Plan extends AlterMirrorsRequest, Unit {
+interface Plan extends AlterMirrorsRequest, Unit, KeepingRequest {
   readonly topics: readonly string[]
   readonly work: ActionWork
   readonly phases: Phases
@@ -194,17 +202,24 @@ const actions: Record<Action, ActionWork> = {
     run: (context, id, plan) =>
       hasDamage(context, id)
         ? recopyDamaged(context, id, plan)
-        : restoreMirror(context, id, { ...plan, replace: found => recordReplacement(context, id, found) }),
-    preview: (context, id, plan) => (hasDamage(context, id) ? previewDamaged : previewRestore)(context, id, plan),
-    prepare: async ({ destination }, link, { recopy }) => {
+        : restoreMirror(context, id, withReplacement(context, id, plan)),
+    preview: (context, id, plan) =>
+      (hasDamage(context, id) ? previewDamaged : previewRestore)(context, id, withReplacement(context, id, plan)),
+    prepare: async ({ destination }) => {
       // The operator may just have blocked the producers. If the ACLs cannot be read, each topic reports that.
       await destination.refreshAcls().catch(() => {})
-      return recopy ? await reportUnsyncedOffsets(destination, link) : row => row
+      return row => row
     },
     topicsMax: COMPARED_TOPICS_MAX,
     moreTopics: formerSources,
   },
 }
+
+const withReplacement = (context: OperationContext, id: MirrorId, plan: Plan) => ({
+  ...plan,
+  assertReplaceable: (found: RestorePlan) => assertReplaceable(context, id, found, plan),
+  replace: (found: RestorePlan) => replaceTopic(context, id, found, plan),
+})
 
 /** The local topics that the peer has mirrored, according to its last read status. They may have no record here. */
 async function formerSources({ runtime, destination }: OperationContext, { linkId }: LinkRecord): Promise<string[]> {

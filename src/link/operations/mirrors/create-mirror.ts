@@ -38,6 +38,7 @@ import { mirrorCreationKey } from '../../state/records/state-key.ts'
 import { entryState } from '../../state/transition.ts'
 import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
 import { replaceWriteBlock } from '../restore/replace-write-block.ts'
+import { cancelReplacement } from './cancel-replacement.ts'
 import { outliveRequest, quotaWait } from './creation-throttle.ts'
 import {
   type MirrorPlan,
@@ -47,7 +48,7 @@ import {
   previewMirror,
   withCurrentStarts,
 } from './plan-mirror.ts'
-import { deleteReplaced, deletionOfRecreated } from './replace-topic.ts'
+import { deletionOfRecreated } from './replace-topic.ts'
 
 export type CreationContext = Pick<
   OperationContext,
@@ -65,6 +66,7 @@ export type CreationContext = Pick<
   | 'reconcile'
   | 'coordinates'
   | 'throttledCreations'
+  | 'undisturbed'
 >
 
 /** How long a request waits for the mutation quota. The admin client gives up after two minutes. */
@@ -147,7 +149,8 @@ export async function finishMirrorCreation(
   await context.journal.certain()
   if (context.desired.creationOf(creation.mirrorTopic) === undefined) return
   const link = context.desired.link(creation.linkId)
-  if (!link || !(await deleteReplaced(context, creation))) return withdraw(context, creation)
+  if (!link) return withdraw(context, creation)
+  if (creation.replaces && (await cancelReplacement(context, { ...creation, ...creation.replaces }))) return
   const present = context.destination.topic(creation.mirrorTopic)
   const vacate = present && creation.replaces && (await deletionOfRecreated(context, present))
   if (present && !vacate) {

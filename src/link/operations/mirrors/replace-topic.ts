@@ -1,36 +1,58 @@
 /**
  * Replaces a fenced topic by a new mirror, for a restore that cannot truncate. The intent of the creation names the
- * topic to delete. From then on the topic's record cannot change, so no failover can make the topic writable again.
+ * topic to delete. While it exists, the topic's record cannot change, so that nothing makes the topic writable.
  */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
+import { messageOf } from '../../../core/errors.ts'
 import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
-import type { CreateTopicOptions, DestinationTopic } from '../../ports/index.ts'
-import { linkQueue, type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import { type CreateTopicOptions, DeletionRefused, type DestinationTopic } from '../../ports/index.ts'
+import { linkQueue, type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
 import { takeoverOf } from '../../state/abilities.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 import { isDamaged } from '../../state/records/mirror-phase.ts'
-import { mirrorCreationStateRecord } from '../../state/records/record-codec.ts'
+import { keptOffsetsStateRecord, mirrorCreationStateRecord } from '../../state/records/record-codec.ts'
+import { type KeepingRequest, planKeptOffsets } from '../restore/keep-offsets.ts'
 import type { RestorePlan } from '../restore/plan-restore.ts'
 import { planMirror } from './plan-mirror.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'changes' | 'operations' | 'destination' | 'admin' | 'topicConfigs' | 'clock' | 'logger' | 'runtime'
+  | 'desired'
+  | 'journal'
+  | 'changes'
+  | 'linkChanges'
+  | 'operations'
+  | 'destination'
+  | 'admin'
+  | 'topicConfigs'
+  | 'clock'
+  | 'logger'
+  | 'runtime'
+  | 'coordinates'
 >
+
+type Plan = Pick<RestorePlan, 'topic' | 'sourceTopic' | 'partitions'>
 
 /** These name brokers, and only last for a reassignment. */
 const isThrottle = (key: string): boolean => key.endsWith('.throttled.replicas')
 
-/** Resolves when the intent is durable. The reconciler then deletes the topic and creates the mirror. */
-export async function recordReplacement(
-  context: Context,
-  id: MirrorId,
-  plan: Pick<RestorePlan, 'topic' | 'sourceTopic' | 'partitions'>,
-): Promise<void> {
+/**
+ * Resolves when the topic is deleted. The reconciler then creates the mirror. The caller holds the queues of the topic's
+ * name and of the mirror.
+ */
+export async function replaceTopic(context: Context, id: MirrorId, plan: Plan, request: KeepingRequest): Promise<void> {
+  const { records } = await planKeptOffsets(context, id, plan, request)
+  await mapAll(records, kept => context.linkChanges.append(id.linkId, [keptOffsetsStateRecord(kept)]))
+  await recordIntent(context, id, plan)
+  await deleteReplaced(context, { linkId: id.linkId, mirrorTopic: id.mirrorTopic, topicId: plan.topic.topicId }, plan)
+}
+
+async function recordIntent(context: Context, id: MirrorId, plan: Plan): Promise<void> {
   const { desired, changes, operations, topicConfigs } = context
   const { linkId, mirrorTopic } = id
   const { topicId } = plan.topic
@@ -102,22 +124,69 @@ async function assertPermitted(
   throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
 }
 
-/** Resolves to false, and deletes nothing, if the topic has changed since its records were exported. */
-export async function deleteReplaced(
-  context: Pick<Context, 'destination' | 'admin' | 'logger'>,
-  creation: MirrorCreationRecord,
-): Promise<boolean> {
-  const { destination, logger } = context
-  if (!creation.replaces) return true
-  await destination.refreshTopics()
-  const { topicId, endOffsets: recordedEnds } = creation.replaces
-  const topic = destination.topicById(topicId)
-  if (!topic) return true
-  const presentEnds = await endsOf(context, topic)
-  if (String(presentEnds) !== String(recordedEnds)) return false
-  await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
-  logger.warn('deleted a diverged topic, to mirror it again', { topic: topic.name, endOffsets: recordedEnds })
-  return true
+/** A restore calls it before it fences the topic. Changes nothing, and resolves to warnings. */
+export async function assertReplaceable(
+  context: Pick<Context, 'desired' | 'destination' | 'admin' | 'clock' | 'runtime'>,
+  id: MirrorId,
+  plan: Plan,
+  request: KeepingRequest,
+): Promise<Warning[]> {
+  const refusal = await takeoverOf(context)
+    .deletionRefusal(id.mirrorTopic)
+    .catch(error => {
+      throw cannotRestore(id, `it is unknown whether this cluster would delete it (${messageOf(error)}). Try again`)
+    })
+  if (refusal !== undefined) throw cannotDelete(id, refusal)
+  return (await planKeptOffsets(context, id, plan, request)).warnings
+}
+
+const cannotRestore = ({ mirrorTopic: topic }: MirrorId, reason: string) =>
+  linkError('MIRROR_CANNOT_RESTORE', { topic, reason })
+
+const cannotDelete = (id: MirrorId, cause: string) =>
+  cannotRestore(id, `it needs a new copy, and this cluster refuses to delete it: ${cause}`)
+
+/** A rejection withdraws the intent, unless the deletion may have been sent. */
+async function deleteReplaced(context: Context, id: Required<MirrorId>, plan: Plan): Promise<void> {
+  const { destination, changes, journal, logger } = context
+  const { term } = journal
+  const recordedEnds = plan.partitions.map(({ endOffset }) => endOffset)
+  let isSent = false
+  try {
+    await destination.refreshTopics()
+    await assertAtSource(context, id, plan)
+    const topic = destination.topicById(id.topicId)
+    if (!topic) return
+    const presentEnds = await endsOf(context, topic)
+    if (String(presentEnds) !== String(recordedEnds))
+      throw cannotRestore(id, 'it was written after its export. Stop its producers on this cluster, and try again')
+    // The next link coordinator withdraws the intent, and lets clients write.
+    if (!context.coordinates() || journal.term !== term) throw new Error('this node is no longer the link coordinator')
+    isSent = true
+    await takeoverOf(context).removeReplaced(topic, { reason: 'replaced', recordedEnds, presentEnds })
+  } catch (error) {
+    if (isSent && !(error instanceof DeletionRefused)) changes.expectLateDeletion(id.topicId)
+    else await changes.withdrawReplacement(id)
+    throw error instanceof DeletionRefused ? cannotDelete(id, error.message) : error
+  }
+  logger.warn('deleted a diverged topic, to mirror it again', { topic: id.mirrorTopic, endOffsets: recordedEnds })
+}
+
+/** The source becomes the only copy of the common records, and may have been lost since the comparison. */
+async function assertAtSource(context: Context, id: MirrorId, { sourceTopic, partitions }: Plan): Promise<void> {
+  const { source } = requireRunning(context, id.linkId)
+  const { name, topicId } = sourceTopic
+  const common = partitions.filter(({ offset, remote }) => Math.min(offset, remote.latest) > 0)
+  const isIntact = await querySource(context.desired.link(id.linkId)?.name ?? id.linkId, source, async () => {
+    const [present] = await source.describeTopics([name])
+    if (present?.topicId !== topicId) return false
+    const indexes = common.map(({ partition }) => partition)
+    const ends = await source.listOffsets(name, indexes, { spec: 'latest', isolation: 'read_uncommitted' })
+    return common.every(
+      ({ partition, offset, remote }) => (ends.get(partition) ?? -1) >= Math.min(offset, remote.latest),
+    )
+  })
+  if (!isIntact) throw cannotRestore(id, 'the remote topic was deleted or truncated after the comparison')
 }
 
 const endsOf = (

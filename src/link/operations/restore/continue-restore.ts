@@ -7,9 +7,11 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Phase } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { ExportedRange, RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { adoptRestored, takeoverOf } from '../../state/abilities.ts'
 import { isReturning } from '../../state/fenced-mirror.ts'
@@ -52,7 +54,7 @@ export interface DecidedRestore {
 }
 
 /** The operator's consent to a new copy. It is not stored, so a restore that the reconciler continues has none. */
-export interface RecopyConsent {
+export interface RecopyConsent extends Acceptance {
   readonly recopy?: boolean | undefined
   readonly paused?: boolean | undefined
   readonly awaitExport?: boolean | undefined
@@ -60,7 +62,7 @@ export interface RecopyConsent {
 }
 
 export interface Recopier extends RecopyConsent {
-  /** Records the intent to replace the fenced topic. */
+  /** Deletes the fenced topic, once the intent of its new mirror is durable. */
   replace(plan: RestorePlan): Promise<void>
 }
 
@@ -72,10 +74,13 @@ export function assertConsent(
 ): void {
   if (!recopy) return
   if (!consent.recopy) throw linkError('MIRROR_NEEDS_RECOPY', { topic: topic.name, reason: recopy.reason })
-  const reason = consent.paused
-    ? 'a new copy cannot begin as a paused mirror. Leave out --paused'
-    : !isDryRun && !consent.awaitExport && missingExport(recopy.view, consent.exported ?? [])
-  if (reason) throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
+  const reason = 'a new copy cannot begin as a paused mirror. Leave out --paused'
+  if (consent.paused) throw linkError('MIRROR_CANNOT_RESTORE', { topic: topic.name, reason })
+  const missing = !isDryRun && !consent.awaitExport && missingExport(recopy.view, consent.exported ?? [])
+  assertAccepted(
+    consent,
+    coded('RECORDS_NOT_EXPORTED', missing && `A recopy deletes topic '${topic.name}'. ${missing}`),
+  )
 }
 
 export const isRestoring = (record: MirrorRecord): boolean =>

@@ -137,12 +137,9 @@ export function missingExport({ topicId, ranges }: RecopyView, exported: readonl
   )
   if (!missing) return undefined
   const { partition, kind, fromOffset, toOffset } = missing
-  const remedy =
-    kind === 'history'
-      ? 'Repeat the command with --export-history'
-      : 'Stop its producers on this cluster, and repeat the command with --export-dir'
+  const option = kind === 'history' ? '--export-dir DIR --export-history' : '--export-dir DIR'
   return (
-    `the remote cluster does not have offsets ${fromOffset} to ${toOffset - 1} of partition ${partition}, and they ` +
-    `are not exported. ${remedy}`
+    `The remote cluster does not have offsets ${fromOffset} to ${toOffset - 1} of partition ${partition}, and they ` +
+    `are not exported. To export them, run "lockstep mirror truncate-and-restore --recopy ${option}".`
   )
 }

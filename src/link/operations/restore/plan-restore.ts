@@ -63,6 +63,8 @@ export interface RestorePlan {
   readonly recopy?: { readonly reason: string; readonly view: RecopyView }
   /** The fence takes the place of an operator's DENY WRITE. */
   readonly replacesDeny: boolean
+  /** This cluster is the topic's primary, unless its failover was only a test. */
+  readonly tookOverLast: boolean
   readonly warnings: readonly Warning[]
 }
 
@@ -171,6 +173,7 @@ export async function planRestore(
       sourceTopic,
       chain,
       replacesDeny,
+      tookOverLast: limits.tookOverLast,
       partitions,
       truncations: partitions.map(({ truncation }) => truncation),
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],

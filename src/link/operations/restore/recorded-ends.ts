@@ -26,6 +26,8 @@ export function recordedEnds(
   of: { readonly topic: DestinationTopic; readonly sourceTopic: SourceTopic; readonly contents: StatusContents },
 ): Record<'common' | 'ofPeer' | 'abortedFrom', ReadonlyMap<number, number>> & {
   readonly peerPoints: ReadonlyMap<number, StopPointStatus>
+  /** The topic is writable here, and the remote cluster has not taken it over since. */
+  readonly tookOverLast: boolean
 } {
   const { topic, sourceTopic, contents } = of
   const { topicId } = sourceTopic
@@ -46,8 +48,13 @@ export function recordedEnds(
     ofPeer: endsOf([there], topic.partitions),
     abortedFrom: new Map(aborted),
     peerPoints: new Map(points.map(point => [point.partition, point])),
+    tookOverLast: isOwn && own.state === 'STOPPED' && takeoverMsOf(own.stopPoints) > takeoverMsOf(points),
   }
 }
+
+/** A cancelled restore changes the time of the state, but makes no cluster the primary. */
+const takeoverMsOf = (points: readonly { readonly timeMs: number }[]): number =>
+  points.reduce((latest, { timeMs }) => Math.max(latest, timeMs), -1)
 
 /** `partitions` is the topic's current partition count. */
 export function endsOf(stopped: readonly Stopped[], partitions: number): ReadonlyMap<number, number> {

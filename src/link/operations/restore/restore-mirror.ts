@@ -5,7 +5,9 @@
 import type { Phase, Phases } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { assertTransition, type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { MirrorRecord, RestoreRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
@@ -27,15 +29,23 @@ import { assertNoTransactions } from './open-transactions.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
 import { markAsWriteBlock } from './replace-write-block.ts'
+import { exportLoss, primaryLoss } from './restore-losses.ts'
 
 type Context = RestoreContext & Pick<OperationContext, 'operations' | 'chains' | 'reconcile'>
 
 /** The operator's consent and export are not stored, so the reconciler cancels the restore. */
 const NOT_CONTINUED =
-  '. The node does not continue a recopy that it has not recorded. Repeat the request when the topic is writable again'
+  '. The node cancels a recopy that has not deleted its topic. Repeat the request when the topic is writable again'
 
 export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'>, RecopyConsent {
   readonly phases: Phases
+  /** Rejects if the topic could not be replaced. Resolves to warnings. */
+  assertReplaceable(plan: RestorePlan): Promise<readonly Warning[]>
+}
+
+interface PreparedRestore extends RestorePlan {
+  /** False only if the node cannot export, and the request has accepted that. */
+  readonly exportsTail: boolean
 }
 
 /**
@@ -48,8 +58,6 @@ export async function restoreMirror(
   options: RestoreOptions & Recopier,
 ): Promise<ActionResult> {
   if (hasFailed(context, id)) return resultOf(await repairMirror(context, id, options.paused ?? false))
-  if (options.exportDivergent && !context.tailExports)
-    throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: 'this node cannot export records' })
   // The plan is made outside the queues, so that no other action waits for an unresponsive source. A refusal at this
   // point changes nothing.
   const plan = await options.phases.run(phase => prepare(context, id, phase, options).finally(phase.barrier))
@@ -66,9 +74,9 @@ export async function restoreMirror(
     ),
   )
   void context.reconcile()
-  // The plan under the fence no longer sees the DENY as an operator's.
-  const ofDeny = plan.warnings.filter(({ code }) => code === 'DENY_REPLACED')
-  return resultOf({ ...decided, warnings: [...ofDeny, ...decided.warnings] })
+  // The plan under the fence reads no groups, and no longer sees the DENY as an operator's.
+  const early = plan.warnings.filter(({ code }) => code === 'DENY_REPLACED' || code === 'GROUPS_NOT_SYNCED')
+  return resultOf({ ...decided, warnings: [...early, ...decided.warnings] })
 }
 
 /** What a restore would truncate now. Changes nothing. */
@@ -90,18 +98,22 @@ async function prepare(
   context: Context,
   id: MirrorId,
   phase: Phase,
-  { recopy: mayRecopy = false }: RecopyConsent,
-): Promise<RestorePlan> {
+  options: RestoreOptions,
+): Promise<PreparedRestore> {
+  const { recopy: mayRecopy = false } = options
   const link = context.desired.link(id.linkId)
   if (!link) throw linkError('LINK_NOT_FOUND', { link: id.linkId })
   assertRestorable(context, id)
   const plan = await planRestore(context, link, { name: id.mirrorTopic, phase, mayRecopy })
+  const unexported = await exportLoss(context, plan)
+  assertAccepted(options, [...primaryLoss(plan), ...unexported])
   if (!mayRecopy && !plan.recopy)
     await assertNoTransactions(context, plan.topic).catch(error => {
       if (error instanceof OperationalError) throw error
       throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: `${messageOf(error)}. Try again` })
     })
-  return plan
+  const ofGroups = mayRecopy && plan.recopy ? await options.assertReplaceable(plan) : []
+  return { ...plan, warnings: [...plan.warnings, ...ofGroups], exportsTail: unexported.length === 0 }
 }
 
 /** The record that becomes a mirror again, or undefined if the current topic of this name has none. */
@@ -117,17 +129,15 @@ function assertRestorable(context: Context, id: MirrorId): MirrorRecord | undefi
 async function accept(
   context: Context,
   id: MirrorId,
-  { found, options }: { readonly found: RestorePlan; readonly options: RestoreOptions },
+  { found, options }: { readonly found: PreparedRestore; readonly options: RestoreOptions },
 ): Promise<void> {
   await context.journal.certain()
   const { linkId, mirrorTopic } = id
   const link = context.desired.link(linkId)
   if (!link || link.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: link?.name ?? linkId })
-  const { topic, sourceTopic, chain } = found
+  const { topic, sourceTopic, chain, exportsTail } = found
   const timeMs = context.clock.nowMs()
-  const { paused = false, exportDivergent = false, recopy = false } = options
-  // A recopy promises an export, also of a topic that this cluster can truncate instead.
-  const exportsTail = exportDivergent || (recopy && context.tailExports !== undefined)
+  const { paused = false, recopy = false } = options
   const known = assertRestorable(context, id)
   const isFenced = known && awaitsExport(known)
   const isAwaited = recopy && options.awaitExport === true

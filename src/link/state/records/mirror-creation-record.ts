@@ -20,7 +20,7 @@ export interface MirrorCreationRecord {
   readonly configs: ReadonlyMap<string, string>
   /** Index = partition; as many as the source has partitions. */
   readonly startOffsets: readonly number[]
-  /** The fenced topic of this name that is deleted first, unless its logs no longer end at these offsets. */
+  /** The fenced topic of this name that the request deletes first. Only releases up to 0.6.0 read `endOffsets`. */
   readonly replaces?: { readonly topicId: Uuid; readonly endOffsets: readonly number[] }
   /** True if auto-create has selected the topic. Releases up to 0.4.0 do not record that. */
   readonly isAutomatic: boolean

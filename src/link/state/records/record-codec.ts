@@ -21,6 +21,12 @@ import {
   type GroupOffsetsRecord,
   groupOffsetsVersion,
 } from './group-offsets-record.ts'
+import {
+  decodeKeptOffsets,
+  encodeKeptOffsets,
+  type KeptOffsetsRecord,
+  keptOffsetsVersion,
+} from './kept-offsets-record.ts'
 import { decodeKeyed, type Undecoded, versioned } from './keyed-record.ts'
 import { decodeLinkRecord, encodeLinkRecord, type LinkRecord, linkRecordVersion } from './link-record.ts'
 import {
@@ -52,6 +58,8 @@ import {
   GROUP_CONFIGS_KEY_PREFIX,
   groupConfigsKey,
   groupOffsetsKey,
+  KEPT_OFFSETS_KEY_PREFIX,
+  keptOffsetsKey,
   linkKey,
   mirrorCreationKey,
   mirrorKey,
@@ -77,6 +85,7 @@ export type StateChangeRecord =
   | { readonly kind: 'group-offsets'; readonly record: GroupOffsetsRecord }
   | { readonly kind: 'group-configs'; readonly record: GroupConfigsRecord }
   | { readonly kind: 'cleared-offsets'; readonly record: ClearedOffsetsRecord }
+  | { readonly kind: 'kept-offsets'; readonly record: KeptOffsetsRecord }
   | { readonly kind: 'owned-acl'; readonly record: OwnedAclRecord }
   | { readonly kind: 'common-acl'; readonly record: OwnedAclRecord }
   /** The link that an unreadable record belongs to must stop acting. */
@@ -119,6 +128,9 @@ export function clearedOffsetsStateRecord(cleared: ClearedOffsetsRecord): StateR
   const key = clearedOffsetsKey(cleared.linkId, cleared.group)
   return cleared.offsets.length > 0 ? record(key, clearedOffsetsVersion, encodeClearedOffsets(cleared)) : tombstone(key)
 }
+
+export const keptOffsetsStateRecord = (kept: KeptOffsetsRecord): StateRecord =>
+  record(keptOffsetsKey(kept), keptOffsetsVersion, encodeKeptOffsets(kept))
 
 export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
   record(ownedAclKey(owned.linkId, aclText(owned.acl)), ownedAclVersion, encodeOwnedAcl(owned))
@@ -188,6 +200,8 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
         const group = key.name.slice(CLEARED_OFFSETS_KEY_PREFIX.length)
         return { kind: 'cleared-offsets', record: decodeClearedOffsets(body, { linkId: key.scope, group }) }
       }
+      if (key.name.startsWith(KEPT_OFFSETS_KEY_PREFIX))
+        return { kind: 'kept-offsets', record: decodeKeptOffsets(body, key.scope) }
       if (key.name.startsWith(CUT_KEY_PREFIX))
         return {
           kind: 'cut',

@@ -113,5 +113,18 @@ export const clearedOffsetsKey = (linkId: Uuid, group: string): StateKey => ({
   name: CLEARED_OFFSETS_KEY_PREFIX + group,
 })
 
+export const KEPT_OFFSETS_KEY_PREFIX = 'kept-offsets/'
+
+/** No topic name contains a slash. */
+export const keptOffsetsKey = (of: {
+  readonly linkId: Uuid
+  readonly topic: string
+  readonly group: string
+}): StateKey => ({
+  ...coordinatorKey,
+  scope: of.linkId,
+  name: `${KEPT_OFFSETS_KEY_PREFIX}${of.topic}/${of.group}`,
+})
+
 /** The key as text, for maps and messages. */
 export const stateKeyText = (key: StateKey): string => `${key.kind}/${key.scope}/${key.name}/${key.partition}`

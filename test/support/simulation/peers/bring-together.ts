@@ -25,7 +25,7 @@ export async function bringTogether(run: PeersRun): Promise<void> {
     if (apart.length === 0) return
     for (const topic of apart) {
       const move = moveOf(run, topic)
-      const response = await fixture.until(send(run, { ...move, topics: [topic], exportDivergent: true }))
+      const response = await fixture.until(send(run, { ...move, topics: [topic], isDeliberate: true }))
       if (response) refusals.push(`${move.side.name} ${move.action} ${topic}: ${response}`)
       await react(run, { ...move, topic, response: response ?? '' })
     }

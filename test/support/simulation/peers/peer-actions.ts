@@ -73,13 +73,14 @@ export interface ActionRequest {
   readonly side: SimulatedPeer
   readonly action: MirrorAction
   readonly topics: readonly string[]
-  readonly exportDivergent?: boolean
+  /** The operator gives up the side that has taken over last on purpose. */
+  readonly isDeliberate?: boolean
 }
 
 /** An operator asks a side; the answer is noted when it comes. */
 export function send(
   run: PeersRun,
-  { side, action, topics, exportDivergent }: ActionRequest,
+  { side, action, topics, isDeliberate }: ActionRequest,
 ): Promise<string | undefined> {
   const { fixture } = run
   if (side.isDead) return Promise.resolve('dead')
@@ -92,7 +93,7 @@ export function send(
     validateOnly: false,
     together,
     ...(isRestore
-      ? { exportDivergent: exportDivergent ?? fixture.random() < 0.7, paused: fixture.random() < 0.2 }
+      ? { accept: (isDeliberate ?? fixture.random() < 0.7) ? ['PRIMARY_RESTORED'] : [], paused: fixture.random() < 0.2 }
       : {}),
   }
   return side.cluster.engine.alterMirrors('twin', action, options).then(

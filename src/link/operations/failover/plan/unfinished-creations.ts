@@ -28,7 +28,7 @@ export function selectedCreations(
   selection: MirrorSelection,
 ): MirrorCreationRecord[] {
   const isSelected = matcherOf(selection)
-  // A topic that a recopy replaces keeps its mirror record, which refuses the failover.
+  // A topic that a recopy replaces keeps its mirror record, whose failover cancels the recopy or waits for it.
   return [...desired.creations()].filter(
     creation => creation.linkId === linkId && !creation.replaces && isSelected(creation.mirrorTopic),
   )

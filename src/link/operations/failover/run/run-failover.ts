@@ -16,6 +16,7 @@ import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../../state/records/mirror-topic-state.ts'
 import { withHistory } from '../../../state/transition.ts'
 import { keptDenyText, writeDeniedTopics } from '../../../tasks/acls/fence-acls.ts'
+import { cancelReplacement } from '../../mirrors/cancel-replacement.ts'
 import { awaitClosedSource, type TakeOver, withdrawReverse } from '../../mirrors/withdraw-reverse.ts'
 import { decideToGiveUp, finishGivingUp } from '../../restore/give-up-restore.ts'
 import { continueStop } from '../../stop/continue-stop.ts'
@@ -24,7 +25,7 @@ import type { StopContext } from '../../stop/stop-mirror.ts'
 import { keepsRetention } from '../../stop/stop-retention.ts'
 import { observeGroups } from './observe-groups.ts'
 
-export type FailoverContext = StopContext & Pick<OperationContext, 'incidents'>
+export type FailoverContext = StopContext & Pick<OperationContext, 'incidents' | 'journal'>
 
 export interface FailoverOptions extends MirrorActionOptions<'failover'> {
   readonly phases: Phases
@@ -50,6 +51,12 @@ export async function failOverMirror(
   id: MirrorId,
   options: FailoverOptions,
 ): Promise<FailoverOutcome> {
+  const first = context.changes.current(id)
+  if (context.desired.isBeingReplaced(first) && (await cancelReplacement(context, first))) {
+    // The reconciler may have cancelled the recopy first, and released the topic.
+    const { state = 'STOPPED' } = context.desired.mirror(id.linkId, id.mirrorTopic) ?? {}
+    if (state === 'STOPPED') return { kind: 'cancelled', result: { partitions: [], openTransactions: 0 } }
+  }
   // This runs outside the mirror's queue, whose current job may be waiting for the peer. That job sees the cancellation
   // at its next step.
   if (isOrdinaryLog(context.changes.current(id).state)) {

@@ -187,7 +187,9 @@ export class Switchover {
     const { topic } = this
     if (action === 'failover') topic.mayDiverge = true
     const selection = { names: [topic.name] }
-    const [row] = await engine.alterMirrors(LINK, action, { selection, validateOnly: false, ...options })
+    // Either copy can be given up on purpose.
+    const accept = ['PRIMARY_RESTORED']
+    const [row] = await engine.alterMirrors(LINK, action, { selection, validateOnly: false, accept, ...options })
     return row as AlterMirrorRow
   }
 }

@@ -1,0 +1,119 @@
+/** Finds the group offsets that Kafka deletes with a recopied topic, and that the link would not sync again. */
+
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import { retryUntil } from '../../../core/async/time-limit.ts'
+import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
+import { syncedGroups } from '../../config/topic-rules.ts'
+import type { GroupOffset } from '../../ports/index.ts'
+import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import type { KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
+import { isDamaged } from '../../state/records/mirror-phase.ts'
+import { inWaves } from '../../tasks/group-waves.ts'
+import { type GroupKind, groupKinds, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
+import { isSyncedByPeer } from '../../tasks/groups/standby-commits.ts'
+import type { RestorePlan } from './plan-restore.ts'
+
+type Context = Pick<OperationContext, 'desired' | 'destination' | 'clock' | 'runtime'>
+
+interface LocalGroup {
+  readonly group: string
+  readonly isShare: boolean
+  readonly hasMembers: boolean
+  readonly offsets: readonly GroupOffset[]
+}
+
+interface LocalGroups {
+  readonly groups: readonly LocalGroup[]
+  /** Why groups may be missing. */
+  readonly problems: readonly string[]
+}
+
+export interface KeepingRequest extends Acceptance {
+  /** The result of `groupReader`. */
+  readonly localGroups: () => Promise<LocalGroups>
+}
+
+/** The coordinators of a cluster that has just returned are still loading. */
+const RETRY_DEADLINE_MS = 10_000
+
+/** Reads the groups once for all topics of a request, and only if one of them needs a new copy. */
+export function groupReader(context: Context, linkId: Uuid): KeepingRequest['localGroups'] {
+  let read: Promise<LocalGroups> | undefined
+  return () => (read ??= readGroups(context, linkId))
+}
+
+async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> {
+  const { destination, clock } = context
+  const { runtime } = requireRunning(context, linkId)
+  const [configs, sides] = [runtime.configs, runtime.sides()]
+  const isSynced = configs.must('consumer.offset.sync.enable') ? syncedGroups(configs) : () => false
+  // The peer has this cluster's offsets only if it has synced the group too.
+  const isSyncedAgain = (group: string): boolean => isSynced(group) && isSyncedByPeer(sides, group, 'LOCAL_MIRROR')
+  const deadline = { clock, untilMs: clock.monotonicMs() + RETRY_DEADLINE_MS }
+  const groups: LocalGroup[] = []
+  const problems: string[] = []
+  const note = (error: unknown): undefined => void problems.push(messageOf(error))
+  const read = async (kind: GroupKind, group: string): Promise<void> => {
+    const found = await kind.here(destination, group)
+    if (found.kind === 'offsets')
+      groups.push({ group, isShare: kind === shareGroupKind, hasMembers: found.hasMembers, offsets: found.offsets })
+    else if (found.isDenied) problems.push(found.message)
+    else throw new Error(`group "${group}": ${found.message}`)
+  }
+  for (const kind of groupKinds) {
+    const all = (await retryUntil(deadline, () => kind.allHere(destination)).catch(note)) ?? []
+    await inWaves(
+      all.filter(group => !isSyncedAgain(group)),
+      group => retryUntil(deadline, () => read(kind, group)).catch(note),
+    )
+  }
+  return { groups, problems }
+}
+
+/** Changes nothing. Throws UnacceptedLoss unless all offsets can be kept, or the request has named their loss. */
+export async function planKeptOffsets(
+  { desired, destination }: Context,
+  { linkId, mirrorTopic: topic }: MirrorId,
+  plan: Pick<RestorePlan, 'topic' | 'sourceTopic' | 'partitions'>,
+  request: KeepingRequest,
+): Promise<{ readonly records: KeptOffsetsRecord[]; readonly warnings: Warning[] }> {
+  const { groups, problems } = await request.localGroups()
+  const ids = { linkId, topic, replacedTopicId: plan.topic.topicId, sourceTopicId: plan.sourceTopic.topicId }
+  const isMirror = isDamaged(desired.mirror(linkId, topic))
+  const found = groups.flatMap(({ offsets: all, ...local }) => {
+    const isLinks = isMirror && desired.groupOffsets(linkId, local.group).some(own => own.topic === topic && own.source)
+    const offsets = all.flatMap(({ topic: name, partition, offset: committedOffset, metadata }) => {
+      const offset = Math.min(committedOffset, plan.partitions[partition]?.offset ?? -1)
+      return name === topic && offset >= 0 ? { partition, committedOffset, offset, metadata } : []
+    })
+    return offsets.length > 0 && !isLinks ? { ...local, offsets } : []
+  })
+  const denials = await mapAll(found, async ({ group }) => {
+    // A commit that is denied after all is reported and retried, so a failed check is no reason to give the offsets up.
+    const missing = await destination.missingPermissions?.({ topics: [], groupIds: [group] }).catch(() => [])
+    return missing ?? []
+  })
+  const causes = [...problems, ...denials.flat()].sort()
+  const loss =
+    causes.length > 0 &&
+    `Kafka deletes the offsets of all groups with topic '${topic}', and the nodes cannot keep those of some groups: ` +
+      `${listed(causes, 3)}. Remove that cause, unless these groups do not read the topic.`
+  assertAccepted(request, coded('GROUP_OFFSETS_DELETED', loss))
+  const running = found.filter(
+    ({ hasMembers, offsets }) => hasMembers && offsets.some(one => one.offset < one.committedOffset),
+  )
+  const stillRunning =
+    running.length > 0 &&
+    `Stop the members of the groups ${listed(running.map(({ group }) => group).sort())} on this cluster. They have read ` +
+      `records of ${topic} that the new copy lacks, and Kafka lets no other client lower their offsets.`
+  return {
+    records: found.flatMap(({ hasMembers: _, ...kept }, index) => (denials[index]?.length ? [] : { ...ids, ...kept })),
+    warnings: coded('GROUPS_NOT_SYNCED', stillRunning),
+  }
+}

@@ -1,0 +1,30 @@
+/** What a planned restore would lose. The request must name each of these losses. */
+
+import { messageOf } from '../../../core/errors.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import type { OperationContext } from '../../runtime/operation-context.ts'
+import type { RestorePlan } from './plan-restore.ts'
+
+export const primaryLoss = ({ topic, tookOverLast }: RestorePlan): Warning[] =>
+  coded(
+    'PRIMARY_RESTORED',
+    tookOverLast &&
+      `This cluster has taken over topic '${topic.name}' last, so it is the primary. A restore would fence its ` +
+        'producers, and remove the records that they have written since. Restore the other cluster instead, or run ' +
+        '"lockstep failback".',
+  )
+
+/** Empty if the plan truncates nothing, or this node can export the records first. */
+export async function exportLoss(
+  { tailExports }: Pick<OperationContext, 'tailExports'>,
+  { topic, recopy, truncations }: RestorePlan,
+): Promise<Warning[]> {
+  if (recopy || truncations.every(({ offset, endOffset }) => endOffset <= offset)) return []
+  const problem = tailExports ? await tailExports.assertWritable?.().catch(messageOf) : 'this node has no directory'
+  return coded(
+    'RECORDS_NOT_EXPORTED',
+    typeof problem === 'string' &&
+      `The records that the restore truncates from topic '${topic.name}' cannot be exported (${problem}). ` +
+        'Make lockstep.export.directory writable on the link coordinator.',
+  )
+}

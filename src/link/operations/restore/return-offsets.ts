@@ -1,0 +1,98 @@
+/**
+ * Commits the group offsets that a recopy has kept in the new mirror. A failover can interrupt the copy, so a group waits
+ * at the start of a partition until the mirror has reached its offset. The reconciler repeats every step.
+ */
+
+import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Uuid } from '../../../core/uuid.ts'
+import type { GroupOffset } from '../../ports/index.ts'
+import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
+import type { MirrorId } from '../../state/mirror-changes.ts'
+import type { KeptOffset, KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
+import { isBecomingMirror, isStopping } from '../../state/records/mirror-phase.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { tombstone } from '../../state/records/record-codec.ts'
+import { keptOffsetsKey } from '../../state/records/state-key.ts'
+import { inWaves } from '../../tasks/group-waves.ts'
+import { kindOf } from '../../tasks/groups/group-kinds.ts'
+
+type Context = Pick<
+  OperationContext,
+  'desired' | 'journal' | 'operations' | 'destination' | 'admin' | 'clock' | 'logger'
+>
+
+export const KEPT_OFFSETS_POLL_MS = 1000
+/** A group coordinator that learns late of the topic's deletion also deletes the offsets of the new topic. */
+const LATE_DELETION_MS = 30_000
+
+export const topicsWithKeptOffsets = ({ desired }: Pick<Context, 'desired'>, linkId: Uuid): MirrorId[] =>
+  [...new Set(desired.keptOffsets(linkId).map(({ topic }) => topic))].map(mirrorTopic => ({ linkId, mirrorTopic }))
+
+/** Runs in the topic name's queue, so no request is between storing the offsets and deleting the topic. */
+export const returnOffsets = (context: Context, id: MirrorId): Promise<void> =>
+  context.operations.run(topicNameQueue(id.mirrorTopic), () => returnToGroups(context, id))
+
+async function returnToGroups(context: Context, { linkId, mirrorTopic }: MirrorId): Promise<void> {
+  const { desired, journal, destination } = context
+  await journal.certain()
+  const mirror = desired.mirror(linkId, mirrorTopic)
+  if (desired.creationOf(mirrorTopic) || isStopping(mirror)) return
+  let ends: Promise<number[]> | undefined
+  const isDone = async (kept: KeptOffsetsRecord): Promise<boolean> => {
+    // If the topic still exists, its recopy was cancelled. Otherwise the operator can still create the mirror.
+    if (!mirror || mirror.topicId === kept.replacedTopicId || isBecomingMirror(mirror))
+      return destination.topicById(kept.replacedTopicId) !== undefined
+    if (mirror.sourceTopicId !== kept.sourceTopicId || !destination.topicById(mirror.topicId)) return true
+    ends ??= mirroredEnds(context, mirror)
+    return await returnToGroup(context, kept, { mirror, ends: await ends })
+  }
+  await inWaves(
+    desired.keptOffsets(linkId).filter(({ topic }) => topic === mirrorTopic),
+    async kept => {
+      if (await isDone(kept)) await journal.append([tombstone(keptOffsetsKey(kept))])
+    },
+  )
+}
+
+/** Index = partition. */
+const mirroredEnds = ({ destination }: Context, { topicId, startOffsets, stopPoints }: MirrorRecord) =>
+  mapAll(startOffsets, async (_, partition) => {
+    const stopOffset = stopPoints.find(point => point.partition === partition)?.stopOffset
+    return stopOffset ?? (await (await destination.openLog(topicId, partition)).refresh()).highWatermark
+  })
+
+/** Resolves to true once the group needs its record no more. */
+async function returnToGroup(
+  { destination, admin, clock, logger }: Context,
+  kept: KeptOffsetsRecord,
+  { mirror, ends }: { readonly mirror: MirrorRecord; readonly ends: readonly number[] },
+): Promise<boolean> {
+  const { topic, group } = kept
+  const kind = kindOf(kept)
+  const isStopped = mirror.state === 'STOPPED'
+  const found = await kind.here(destination, group)
+  if (found.kind !== 'offsets') throw new Error(`the offsets of group ${group} cannot be read: ${found.message}`)
+  const present = new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
+  const writes: GroupOffset[] = []
+  let isCopied = true
+  for (const one of kept.offsets) {
+    const { partition } = one
+    const [start, end] = [mirror.startOffsets[partition], ends[partition]]
+    if (start === undefined || end === undefined || isClients(present.get(partition), one, start)) continue
+    const isReached = isStopped || one.offset <= end
+    const offset = isReached ? Math.max(start, Math.min(one.offset, end)) : start
+    isCopied &&= isReached
+    if (offset !== present.get(partition))
+      writes.push({ topic, partition, offset, metadata: offset === one.committedOffset ? one.metadata : '' })
+  }
+  if (writes.length === 0) return isCopied && clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
+  const result = await kind.write(admin(), group, writes)
+  if (result.kind === 'failed') throw new Error(`the offsets of group ${group} cannot be committed: ${result.message}`)
+  if (result.kind === 'committed') logger.info('committed the offsets that a recopy has kept', { topic, group })
+  // In a writable topic, the members of a group keep their own position.
+  return result.kind === 'other-type' || (result.kind === 'in-use' && isStopped)
+}
+
+/** The old commit is no client's progress. It survives if the group's coordinator was down during the deletion. */
+const isClients = (present: number | undefined, { committedOffset, offset }: KeptOffset, start: number): boolean =>
+  present !== undefined && present !== start && present !== offset && present !== committedOffset

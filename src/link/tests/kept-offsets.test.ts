@@ -1,0 +1,126 @@
+/** The groups that a link does not sync keep their offsets through a recopy, and skip no record of the new copy. */
+
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { textsOf } from '../../core/vocabulary/warnings.ts'
+import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
+import { type FakeGroups, writeOffsets } from '../fakes/fake-groups.ts'
+import type { PeerFixture } from '../fakes/peer-clusters.ts'
+import { responded, runAction } from '../fakes/reversed-peers.ts'
+import { DesiredState } from '../state/desired-state.ts'
+import { decodeStateRecord } from '../state/records/record-codec.ts'
+
+const commit = (groups: FakeGroups, group: string, offsets: readonly number[]) =>
+  writeOffsets(
+    groups,
+    group,
+    offsets.map((offset, partition) => ({ topic: 'orders', partition, offset, metadata: `at ${offset}` })),
+  )
+
+const offsetsOf = (groups: FakeGroups, group: string) =>
+  [0, 1].map(partition => groups.get(group)?.offsets.get(`orders/${partition}`)?.offset)
+
+/** The copies diverge at the offsets 3 and 5. */
+async function withGroups(t: TestContext): Promise<PeerFixture> {
+  const fixture = await failedOver(t)
+  const { groups, shareGroups } = fixture.east.cluster
+  commit(groups, 'audit', [2])
+  commit(groups, 'billing', [6, 4])
+  commit(shareGroups, 'jobs', [1, 7])
+  return fixture
+}
+
+async function recopy(fixture: PeerFixture, accept: readonly string[] = []): Promise<void> {
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true, accept }))
+  equal((await restore(fixture, { recopy: true, exported, accept }))?.errorMessage, null)
+  await fixture.pass(3000)
+}
+
+function keptGroups({ east }: PeerFixture): string[] {
+  const state = new DesiredState()
+  for (const record of east.cluster.stateRecords) state.apply(decodeStateRecord(record))
+  return [...state.links()].flatMap(({ linkId }) => state.keptOffsets(linkId).map(({ group }) => group))
+}
+
+test('groups keep their offsets up to the divergence, also if a coordinator applies the deletion late', async t => {
+  const fixture = await withGroups(t)
+  const { groups, shareGroups } = fixture.east.cluster
+  await recopy(fixture)
+  groups.get('billing')?.offsets.clear()
+  await fixture.pass(35_000, 5000)
+  deepEqual(
+    [offsetsOf(groups, 'audit'), offsetsOf(groups, 'billing'), offsetsOf(shareGroups, 'jobs')],
+    [
+      [2, undefined],
+      [3, 4],
+      [1, 5],
+    ],
+  )
+  deepEqual(
+    [...(groups.get('billing')?.offsets.values() ?? [])].map(({ metadata }) => metadata),
+    ['', 'at 4'],
+  )
+  deepEqual(keptGroups(fixture), [])
+})
+
+test('a group waits at the start while the copy is behind, so that a failover makes it skip nothing', async t => {
+  const fixture = await withGroups(t)
+  const { east, west } = fixture
+  t.mock.method(west.asSource, 'deliver', async () => {})
+  await recopy(fixture)
+  deepEqual([east.end('orders'), offsetsOf(east.cluster.groups, 'billing')], [0, [0, 0]])
+  await responded(fixture, runAction(east, 'failover'))
+  await fixture.pass(35_000, 5000)
+  deepEqual([offsetsOf(east.cluster.groups, 'billing'), keptGroups(fixture)], [[0, 0], []])
+})
+
+test("a client's commit in the new copy stays, and a running group is lowered once its members have left", async t => {
+  const fixture = await withGroups(t)
+  const { groups } = fixture.east.cluster
+  const billing = groups.get('billing') ?? { hasMembers: false }
+  billing.hasMembers = true
+  const preview = await restore(fixture, { recopy: true, validateOnly: true })
+  match(String(textsOf(preview?.warnings)), /Stop the members of the groups billing on/)
+  await recopy(fixture)
+  await fixture.pass(60_000, 10_000)
+  billing.hasMembers = false
+  commit(groups, 'billing', [6, 2])
+  await fixture.pass(3000)
+  deepEqual([offsetsOf(groups, 'billing'), keptGroups(fixture)], [[3, 2], []])
+})
+
+test('a group that cannot be read prevents the recopy, unless the request names the loss', async t => {
+  const fixture = await withGroups(t)
+  const { east } = fixture
+  const open = east.cluster.destination.bind(east.cluster)
+  east.cluster.destination = process => {
+    const destination = open(process)
+    const offsets: typeof destination.groups.offsets = async group =>
+      group === 'audit' ? { kind: 'retriable', message: 'audit is loading' } : await destination.groups.offsets(group)
+    return { ...destination, groups: { ...destination.groups, offsets } }
+  }
+  await east.start()
+  const row = await restore(fixture, { recopy: true, awaitExport: true })
+  deepEqual([row?.lossCode, east.isWritable('orders')], ['GROUP_OFFSETS_DELETED', true])
+  await recopy(fixture, ['GROUP_OFFSETS_DELETED'])
+  deepEqual(offsetsOf(east.cluster.groups, 'billing'), [3, 4])
+})
+
+test('a cancelled recopy leaves the offsets as they are, and a deleted link leaves no record', async t => {
+  const fixture = await withGroups(t)
+  const { east } = fixture
+  east.cluster.deletions = 'forbidden'
+  await restore(fixture, { recopy: true, accept: ['RECORDS_NOT_EXPORTED'] })
+  await fixture.pass(3000)
+  deepEqual([offsetsOf(east.cluster.groups, 'billing'), keptGroups(fixture)], [[6, 4], []])
+  east.cluster.deletions = 'allowed'
+  await recopy(fixture)
+  const deleted = east.engine.deleteLink('twin', { force: true, validateOnly: false })
+  await responded(
+    fixture,
+    deleted.then(() => []),
+  )
+  const kept = east.cluster.stateRecords.filter(({ key }) => key.includes('kept-offsets/'))
+  const last = new Map(kept.map(({ key, value }) => [key.toString('hex'), value]))
+  deepEqual([...last.values()], [null, null, null])
+})
