@@ -24,7 +24,9 @@ interface Shortfall {
 
 /** The finding fails if the operator can remove the difference. Rejects if a cluster cannot be read. */
 export async function compareDurability(parts: Parts, mirrors: readonly MirrorRecord[]): Promise<Finding[]> {
-  const same = Map.groupBy(await shortfalls(parts, mirrors), differenceText)
+  // A reverse or a restore has made a mirror of the original topic, whose replicas are still those that its owner chose.
+  const copies = mirrors.filter(({ convertedMs }) => convertedMs === undefined)
+  const same = Map.groupBy(await shortfalls(parts, copies), differenceText)
   const findings: Finding[] = []
   for (const [difference, topics] of same) {
     const remedy = topics[0] && (await remedyOf(parts, topics[0]))
