@@ -5,6 +5,8 @@ import { PartlyFailed } from '../cli/failure.ts'
 import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { byteText, counted, dateText } from '../cli/words.ts'
+import { listed } from '../core/listed.ts'
+import type { Acceptance } from '../core/vocabulary/losses.ts'
 import { type KillSwitchReport, planKillSwitch, runKillSwitch } from '../tools/kill-switch/kill-switch.ts'
 import {
   type CollisionData,
@@ -14,7 +16,7 @@ import {
 } from '../tools/kill-switch/report-data.ts'
 import { type ClusterOptions, withCluster } from './open-cluster.ts'
 
-interface Options extends ClusterOptions {
+interface Options extends ClusterOptions, Acceptance {
   readonly link?: string
   readonly all?: boolean
   readonly keepRetention?: boolean
@@ -24,11 +26,11 @@ interface Options extends ClusterOptions {
 }
 
 export const killSwitch: CommandAction<Options> = async (context, topics, options) => {
-  const { link, all, dryRun = false, keepRetention = false, keepAllowAcl = false } = options
+  const { link, all, accept, dryRun = false, keepRetention = false, keepAllowAcl = false } = options
   if ([topics.length > 0, link !== undefined, all].filter(Boolean).length !== 1)
     throw new UsageError('select the mirror topics in exactly one way: by name, with --link or with --all')
   await withCluster(options, async cluster => {
-    const planned = await planKillSwitch(cluster, { topics, link, keepRetention, keepAllowAcl })
+    const planned = await planKillSwitch(cluster, { topics, link, keepRetention, keepAllowAcl, accept })
     if (dryRun || !planned.topics.some(({ plan }) => plan)) return finish(context, planned, dryRun)
     const question = 'Mirroring of these topics ends permanently. Continue?'
     const text = [...reportLines(reportData(planned, true)), ...planned.warnings, question].join('\n')
@@ -80,6 +82,10 @@ function topicLines(topic: TopicData): string[] {
     `  Removed replicas: ${topic.removed_replicas.join(', ') || 'none'} (replication factor afterwards: ` +
       `${replicasMin})`,
     `  Aborted transactions: ${topic.aborted_transactions}`,
+    ...topic.reset_groups.map(({ group_id: group, offsets }) => {
+      const places = Object.entries(offsets).map(([partition, offset]) => `${offset} in partition ${partition}`)
+      return `  Reset group: ${JSON.stringify(group)} to ${listed(places)}`
+    }),
     ...topic.deleted_acls.map(acl => `  Deleted ACL: ${acl} for User:*`),
     ...Object.entries(topic.configs).map(([name, value]) => `  ${name}: ${value ?? 'broker default'}`),
     '  Data that retention will delete: ' +

@@ -1,7 +1,7 @@
 /** The commands that need a node's code or a Kafka client. All others are REST clients. */
 import { flushCompileCache } from 'node:module'
 import type { CommandRow } from '../cli/command-row.ts'
-import { DRY_RUN, FORCE, SELECTION } from '../cli/table/options.ts'
+import { ACCEPT, DRY_RUN, FORCE, SELECTION } from '../cli/table/options.ts'
 import { printableText } from '../core/printable.ts'
 
 /** Node's default of four is too few: every partition that is written to waits for the disk in a thread of its own. */
@@ -172,6 +172,7 @@ export const RUN_NODES: readonly CommandRow[] = [
       { flags: '--all', text: 'select all mirror topics of the cluster' },
       { flags: '--keep-retention', text: 'leave retention unlimited (-1) until you change it' },
       { flags: '--keep-allow-acl', text: 'keep an ALLOW ALL for User:* on the topic that you created yourself' },
+      ACCEPT,
       DRY_RUN,
       FORCE,
     ],

@@ -5,6 +5,7 @@ import { stateTopicName } from '../../adapters/destination/state-topic.ts'
 import { AclPermission, aclKey } from '../../broker/metadata/acl.ts'
 import { mapBounded } from '../../core/async/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
+import type { Acceptance } from '../../core/vocabulary/losses.ts'
 import { LinkConfigs } from '../../link/config/link-configs.ts'
 import { DesiredState } from '../../link/state/desired-state.ts'
 import { keptDenyText, keptFenceAcls } from '../../link/tasks/acls/fence-acls.ts'
@@ -12,13 +13,15 @@ import { uncoveredGroupWarnings } from '../../link/tasks/recovery/uncovered-grou
 import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
 import { fetchLinkState } from '../host-cluster/link-state.ts'
 import { topicsWithoutRunningNodes } from '../host-cluster/running-nodes.ts'
+import { type GroupReset, resetGroups } from './group-resets.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
 import { findCollisions, highestIssuedId, type ProducerCollision, skipProducerIds } from './producer-collisions.ts'
-import { retentionAtRisk } from './retention-risk.ts'
+import { planRetention } from './retention-risk.ts'
+import { type Rewind, rewindsOf } from './rewind-points.ts'
 import { planTopic, type TopicPlan } from './topic-plan.ts'
 import { awaitWritable, unfenceTopic } from './unfence-topic.ts'
 
-export interface KillSwitchRequest {
+export interface KillSwitchRequest extends Acceptance {
   /** If empty, all mirrors of `link`, or of every link. */
   readonly topics: readonly string[]
   readonly link: string | undefined
@@ -35,11 +38,14 @@ export interface TopicOutcome {
   readonly keepsDeny?: boolean
   /** An estimate. Undefined if it is unknown. */
   readonly retentionBytesAtRisk?: number | undefined
+  /** The groups that return to the recovery point, or to the log end. */
+  readonly resets?: readonly GroupReset[]
+  readonly rewinds?: readonly Rewind[]
   /** The source's producers that the topic's partitions remember. */
   readonly producers: readonly PartitionProducer[]
 }
 
-export interface KillSwitchReport {
+export interface KillSwitchReport extends Acceptance {
   readonly state: DesiredState
   readonly topics: readonly TopicOutcome[]
   /** Undefined if the check failed. A warning then gives the reason. */
@@ -65,6 +71,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
   const firstRunning = ofState.findIndex(id => cluster.brokerIds.includes(id))
   const nodeIds = ofState.slice(0, Math.max(firstRunning, 0))
   const names = selectedTopics(state, all, request)
+  const allRewinds = rewindsOf(state)
   const topics = await mapBounded(names, TOPICS_IN_FLIGHT, async (name): Promise<TopicOutcome> => {
     try {
       const topic = byName.get(name)
@@ -74,7 +81,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
       const configs = await cluster.configs('any', 'topic', name)
       const link = mirror && state.link(mirror.linkId)
       const linkKeepsRetention = link && new LinkConfigs(link.configs).must('mirror.keep.retention.on.failover')
-      const plan = planTopic({
+      const facts = {
         topic,
         mirror,
         configs,
@@ -83,23 +90,25 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
         brokerIds: cluster.brokerIds,
         nodeIds,
         keepRetention: request.keepRetention || (mirror?.stopping?.keepsRetention ?? linkKeepsRetention ?? false),
-      })
-      const retentionBytesAtRisk =
-        plan &&
-        (await retentionAtRisk(cluster, plan, configs).catch(error => {
-          warnings.push(
-            `The data that retention will delete from "${name}" is unknown: ${messageOf(error)}. ` +
-              'Use --keep-retention to keep all of it.',
-          )
-          return undefined
-        }))
+      }
+      const intended = planTopic(facts)
+      // Once clients may have written, the groups may have run here.
+      const ofLink = (mirror && intended?.holdsSourceProducers && allRewinds.get(mirror.linkId)) || []
+      const rewinds = ofLink.filter(({ own }) => own.topic === name)
+      const groups =
+        intended && (await resetGroups(cluster, intended, { ...request, state, rewinds, validateOnly: true }))
+      const retention = intended && (await planRetention(cluster, { plan: intended, state, rewinds }))
+      const plan = retention?.mustKeep ? planTopic({ ...facts, keepRetention: true }) : intended
+      warnings.push(...(groups?.warnings ?? []), ...(retention?.warnings ?? []))
       const describe = async () => describeProducers(cluster, await cluster.topics([name]))
       const deny = aclKey(denyWrite(name))
       return {
         name,
         plan,
         keepsDeny: acls.has(deny) && !plan?.acls.some(acl => aclKey(acl) === deny),
-        retentionBytesAtRisk,
+        retentionBytesAtRisk: retention?.bytesAtRisk,
+        resets: groups?.resets ?? [],
+        rewinds,
         producers: plan?.holdsSourceProducers ? await cluster.retrying(describe) : [],
       }
     } catch (error) {
@@ -120,9 +129,14 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
     const running = state.mirrorsOf(link.linkId).filter(mirror => mirror.state !== 'STOPPED')
     const outputs = new Set(running.map(({ mirrorTopic }) => mirrorTopic))
     const named = new Set(topics.flatMap(({ name }) => (outputs.has(name) ? name : [])))
-    warnings.push(...uncoveredGroupWarnings(state, link, { topics: named, outputs }).values())
+    const rewound = new Set(topics.flatMap(({ rewinds = [] }) => rewinds.map(({ own }) => own)))
+    const isSkipped = (group: string, topic: string, partition: number): boolean =>
+      state
+        .groupOffsets(link.linkId, group)
+        .some(own => own.topic === topic && own.partition === partition && rewound.has(own))
+    warnings.push(...uncoveredGroupWarnings(state, link, { topics: named, outputs, isSkipped }).values())
   }
-  return { state, topics, collisions, warnings }
+  return { state, topics, collisions, warnings, accept: request.accept }
 }
 
 /** Carries out a dry run's plans. A topic that fails does not stop the others. */
@@ -136,8 +150,11 @@ export async function runKillSwitch(cluster: HostCluster, planned: KillSwitchRep
   const warnings = [...planned.warnings, ...(await skipProducerIds(cluster, highestIssuedId(mirrored)))]
   const unfenced = await mapBounded(planned.topics, TOPICS_IN_FLIGHT, async (topic): Promise<TopicOutcome> => {
     try {
-      if (topic.plan) warnings.push(...(await unfenceTopic(cluster, planned.state, topic.plan)))
-      return topic
+      const { plan, rewinds = [] } = topic
+      if (!plan) return topic
+      const { resets, warnings: more } = await unfenceTopic(cluster, plan, { ...planned, rewinds, validateOnly: false })
+      warnings.push(...more.filter(warning => !warnings.includes(warning)))
+      return { ...topic, resets }
     } catch (error) {
       return { ...topic, error: `${messageOf(error)}. Run the command again to continue` }
     }

@@ -12,6 +12,8 @@ export interface TopicData {
   readonly replicas: readonly (readonly number[])[]
   readonly removed_replicas: readonly number[]
   readonly aborted_transactions: number
+  /** The groups that return to the recovery point or to the log end, with their new offsets by partition. */
+  readonly reset_groups: readonly { readonly group_id: string; readonly offsets: Readonly<Record<number, number>> }[]
   readonly deleted_acls: readonly string[]
   readonly configs: Readonly<Record<string, string | null>>
   /** An estimate. Null if it is unknown, or if the topic is not changed. */
@@ -61,6 +63,10 @@ function topicData(outcome: TopicOutcome, dryRun: boolean): TopicData {
     replicas: plan?.replicas ?? [],
     removed_replicas: [...new Set(removed)].sort((a, b) => a - b),
     aborted_transactions: producers.filter(hasOpenTransaction).length,
+    reset_groups: (outcome.resets ?? []).map(({ group, offsets }) => ({
+      group_id: group,
+      offsets: Object.fromEntries(offsets.map(({ partition, offset }) => [partition, offset])),
+    })),
     deleted_acls: plan?.acls.map(acl => (acl.permissionType === AclPermission.DENY ? 'DENY WRITE' : 'ALLOW ALL')) ?? [],
     configs: Object.fromEntries(plan?.configs ?? []),
     retention_bytes_at_risk: outcome.retentionBytesAtRisk ?? null,

@@ -10,14 +10,13 @@ import { type AclEntry, AclPermission } from '../../broker/metadata/acl.ts'
 import type { ApiError } from '../../broker/metadata/api-error.ts'
 import { isRefusal } from '../../broker/metadata/missing-permission.ts'
 import { blocksHandOver } from '../../broker/metadata/placement/reassignment.ts'
-import { messageOf } from '../../core/errors.ts'
 import { checkRemoval, type RemovalEvidence } from '../../core/vocabulary/evidence.ts'
 import { deleteAcls } from '../../kafka/client/acl-requests.ts'
 import { alterConfigs } from '../../kafka/client/config-requests.ts'
 import { listReassignments, reassignPartitions } from '../../kafka/client/topic-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import type { DesiredState } from '../../link/state/desired-state.ts'
 import { checkCall, checkResult, type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
+import { type GroupReset, type ResetRequest, resetGroups } from './group-resets.ts'
 import { describeProducers, hasOpenTransaction } from './partition-producers.ts'
 import { hasFenceLimit, type TopicPlan } from './topic-plan.ts'
 
@@ -25,24 +24,30 @@ const FENCE_KEY = 'max.message.bytes'
 
 const isDeny = ({ permissionType }: AclEntry): boolean => permissionType === AclPermission.DENY
 
-/** Resolves to warnings once the controller has removed the fence. */
-export async function unfenceTopic(cluster: HostCluster, state: DesiredState, plan: TopicPlan): Promise<string[]> {
+/** Resolves once the controller has removed the fence. */
+export async function unfenceTopic(
+  cluster: HostCluster,
+  plan: TopicPlan,
+  groups: ResetRequest,
+): Promise<{ resets: GroupReset[]; warnings: string[] }> {
   const { name } = plan.topic
   await cluster.retrying(() => cancelCopies(cluster, plan))
   // A reassignment to in-sync replicas completes at once. One that names a lagging replica would wait for it.
   await cluster.retrying(() => reassign(cluster, name, plan.inSync))
   await cluster.retrying(() => requireAssignment(cluster, plan))
   if (plan.holdsSourceProducers) await cluster.retrying(() => abortTransactions(cluster, name))
-  const warnings = await clampGroupOffsets(cluster, state, plan)
-  if (String(plan.replicas) !== String(plan.inSync))
-    await cluster.retrying(() => reassign(cluster, name, plan.replicas))
+  // The lagging replicas return even after a refusal, because the next run would not know them.
+  const { resets, warnings } = await resetGroups(cluster, plan, groups).finally(async () => {
+    if (String(plan.replicas) !== String(plan.inSync))
+      await cluster.retrying(() => reassign(cluster, name, plan.replicas))
+  })
   const ofFence = {
     reason: 'ownership_record',
     recorded: [denyWrite(name), ...(plan.mirror ? [allowAll(name)] : [])],
   } as const
   // The ACLs go first. A later run or a node takes those of a topic without the size limit for its users'.
   for (const acl of plan.acls) await cluster.retrying(() => deleteAcl(cluster, acl, ofFence))
-  return [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))]
+  return { resets, warnings: [...warnings, ...(await cluster.retrying(() => restoreConfigs(cluster, plan)))] }
 }
 
 /**
@@ -101,38 +106,6 @@ async function abortTransactions(cluster: HostCluster, name: string): Promise<vo
     const call = cluster.client.abortTransaction(leader, { topic: name, partition, producer })
     await checkCall(call, `abort the transaction of producer ${producerId} in partition ${partition}`)
   }
-}
-
-/** After an unclean election a synced offset can lie beyond the log end, and its group would skip new records. */
-async function clampGroupOffsets(
-  cluster: HostCluster,
-  state: DesiredState,
-  { topic, mirror }: TopicPlan,
-): Promise<string[]> {
-  const groups = mirror ? state.groupsWrittenBy(mirror.linkId) : []
-  if (!mirror || groups.length === 0) return []
-  const partitions = topic.partitions.map(({ partitionIndex }) => partitionIndex)
-  const query = { spec: 'latest', isolation: 'read_uncommitted' } as const
-  const ends = await cluster.retrying(() => cluster.kafka.listOffsets(topic.name, partitions, query))
-  const isBeyondEnd = (at: { topic: string; partition: number; offset: number }): boolean =>
-    at.topic === topic.name && at.offset > (ends.get(at.partition) ?? at.offset)
-  const warnings: string[] = []
-  for (const group of groups.filter(id => state.groupOffsets(mirror.linkId, id).some(isBeyondEnd))) {
-    const subject = `Offsets of group ${JSON.stringify(group)} beyond the end of "${topic.name}"`
-    try {
-      const beyond = new Set((await cluster.groupOffsets(group)).filter(isBeyondEnd).map(({ partition }) => partition))
-      if (beyond.size === 0) continue
-      await cluster.commitOffsets(
-        group,
-        topic,
-        [...ends].filter(([partition]) => beyond.has(partition)),
-      )
-      warnings.push(`${subject} were reset to the end.`)
-    } catch (error) {
-      warnings.push(`${subject} were not reset: ${messageOf(error)}. Reset them with kafka-consumer-groups.sh.`)
-    }
-  }
-  return warnings
 }
 
 async function deleteAcl(cluster: HostCluster, acl: AclEntry, evidence: RemovalEvidence<AclEntry>): Promise<void> {

@@ -204,7 +204,9 @@ test('the kill switch resets a synced group offset that lies beyond the log end'
   // The state that an unclean election leaves: the link has synced an offset that the log no longer reaches.
   const written = [{ topic: 'ahead', partition: 0, offset: 9, previousOffset: -1 }]
   planned.state.apply({ kind: 'group-offsets', record: { linkId, group: 'readers', written } })
-  match(String((await runKillSwitch(brokers, planned)).warnings), /were reset to the end/)
+  deepStrictEqual((await runKillSwitch(brokers, planned)).topics[0]?.resets, [
+    { group: 'readers', offsets: [{ topic: 'ahead', partition: 0, offset: 1, metadata: '' }] },
+  ])
   strictEqual((await brokers.groupOffsets('readers'))[0]?.offset, 1)
 })
 

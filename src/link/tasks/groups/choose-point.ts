@@ -11,12 +11,13 @@ import type { EngineParts } from '../engine-parts.ts'
 import { unmirroredName } from '../recovery/unmirrored-topics.ts'
 import type { GroupSyncStates } from './group-sync-states.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'destination'>
+/** The kill switch has only the stored state. */
+type Parts = Pick<EngineParts, 'desired'> & { readonly destination: Pick<EngineParts['destination'], 'fence'> }
 
 interface Link {
   readonly linkId: Uuid
   readonly configs: LinkConfigs
-  readonly groupStates: Pick<GroupSyncStates, 'points'>
+  readonly groupStates: { readonly points: Pick<GroupSyncStates['points'], 'members' | 'pointOf' | 'recentPointOf'> }
 }
 
 /** Only in a dry run: the state records that a final sync would write, by group. */
