@@ -144,8 +144,13 @@ export class AdminClient {
   }
 
   /** Applies all updates or none. */
-  alterLinkConfigs(link: string, updates: ConfigUpdates, options: ChangeOptions = {}): Promise<LinkReport> {
-    return this.rest.put(`${linkPath(link)}/configs:alter`, { query: reportQuery(options), body: updateBody(updates) })
+  alterLinkConfigs(
+    link: string,
+    updates: ConfigUpdates,
+    options: ChangeOptions & Acceptance = {},
+  ): Promise<LinkReport> {
+    const body = { ...updateBody(updates), accept: options.accept }
+    return this.rest.put(`${linkPath(link)}/configs:alter`, { query: reportQuery(options), body })
   }
 
   /** Lists the source's topics, each with the reason why it is not mirrored. */

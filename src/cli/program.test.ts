@@ -45,7 +45,7 @@ test('link configuration update sends properties and resets, and says what was c
   ])
   const dry = await lockstep(engine, ['link', 'update', 'west', '--config', 'link.prefix=p.', '--dry-run'])
   match(dry.out, /^\[DRY RUN\] Would update/)
-  deepStrictEqual(engine.calls[1]?.arguments[2], { validateOnly: true, checksConnection: true })
+  deepStrictEqual(engine.calls[1]?.arguments[2], { validateOnly: true })
   strictEqual((await lockstep(engine, ['link', 'configuration', 'update', 'west'])).code, 2)
 })
 

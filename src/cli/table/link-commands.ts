@@ -1,6 +1,6 @@
 /** Rows of `lockstep link ...`. */
 import type { CommandRow, OptionRow } from '../command-row.ts'
-import { CONFIG_FILE, config, DRY_RUN, FORCE, RESET, SELECTION } from './options.ts'
+import { ACCEPT, CONFIG_FILE, config, DRY_RUN, FORCE, RESET, SELECTION } from './options.ts'
 
 const END = { source: 'the source cluster', destination: 'the destination cluster', remote: 'the remote cluster' }
 
@@ -33,7 +33,7 @@ const UPDATE: Omit<CommandRow, 'path'> = {
   text: 'change the properties of a link, or add to its filters; its mirrors keep their position',
   argument: '<link>',
   completes: ['links'],
-  options: [...SYNCS, config('properties to set'), CONFIG_FILE, ...FILTER_FILES, RESET, DRY_RUN],
+  options: [...SYNCS, config('properties to set'), CONFIG_FILE, ...FILTER_FILES, RESET, ACCEPT, DRY_RUN],
   load: async () => (await import('../commands/link/configuration/update.ts')).updateLinkConfiguration,
 }
 

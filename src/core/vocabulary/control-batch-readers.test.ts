@@ -1,3 +1,4 @@
+/** Which client ids show a consumer that delivers markers as messages. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { deliversMarkers } from './control-batch-readers.ts'

@@ -3,6 +3,7 @@
 import type { Uuid } from '../../core/uuid.ts'
 import type { Finding } from '../../core/vocabulary/findings.ts'
 import type { GroupSyncState } from '../../core/vocabulary/link-states.ts'
+import type { Acceptance } from '../../core/vocabulary/losses.ts'
 import type { MirrorAction, MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorRetention } from '../../core/vocabulary/retention-limits.ts'
 import type { Warning } from '../../core/vocabulary/warnings.ts'
@@ -70,10 +71,8 @@ export interface LinkConfigChange {
   readonly value: string | null
 }
 
-export interface AlterLinkOptions {
+export interface AlterLinkOptions extends Acceptance {
   readonly validateOnly: boolean
-  /** Tries changed addresses and credentials. A failure is a warning. */
-  readonly checksConnection?: boolean
 }
 
 export interface AlterLinkReport {

@@ -233,7 +233,7 @@ test('a link connects anew while a mirror is created by hand and by itself at th
   const byHand = fixture.engine.createMirror('west', mirrorRequest('orders'))
   await fixture.settle()
   await alter(fixture, enabled())
-  const change = { name: 'bootstrap.servers', operation: 'SET' as const, value: 'other:9092' }
+  const change = { name: 'request.timeout.ms', operation: 'SET' as const, value: '29000' }
   const altered = fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })
   await fixture.settle()
   silence.resolve()

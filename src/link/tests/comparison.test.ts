@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
+import type { AlterLinkOptions } from '../api/engine-api.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
 
@@ -266,15 +267,33 @@ test("a mirror of Connect's status topic is a warning", async t => {
   )
 })
 
-test('a link update tries new credentials, also in its dry run', async t => {
+test('a link update tries new credentials, and keeps the working ones unless it names the loss', async t => {
   const { fixture } = await mirroring(t)
   const change = { name: 'bootstrap.servers', operation: 'SET', value: 'other:9092' } as const
-  const update = () => fixture.engine.alterLinkConfigs('west', [change], { validateOnly: true, checksConnection: true })
-  equal((await update()).isConnected, true)
+  const update = (options: AlterLinkOptions) => fixture.engine.alterLinkConfigs('west', [change], options)
+  equal((await update({ validateOnly: true })).isConnected, true)
   fixture.source.failure = new SourceError('login', 'invalid credentials')
-  const { isConnected, warnings } = await update()
+  const stored = fixture.cluster.stateRecords.length
+  for (const validateOnly of [true, false])
+    await rejects(
+      update({ validateOnly }),
+      /invalid credentials.*keeps its present properties.*--accept SOURCE_CONNECTION/,
+    )
+  equal(fixture.cluster.stateRecords.length, stored)
+  const { isConnected, warnings } = await update({ validateOnly: false, accept: ['SOURCE_CONNECTION'] })
   match(
     `${isConnected} ${warnings[0]?.message}`,
     /^false A connection with the new properties fails: .*invalid credentials/,
   )
+  deepEqual(fixture.source.opened.at(-1)?.bootstrapServers, ['other:9092'])
+})
+
+test('a link that cannot connect anyway takes new properties that fail too', async t => {
+  const { fixture } = await mirroring(t)
+  fixture.source.failure = new SourceError('login', 'invalid credentials')
+  fixture.source.onTransientError()
+  await fixture.clock.advance(1000)
+  await fixture.settle()
+  const change = { name: 'bootstrap.servers', operation: 'SET', value: 'other:9092' } as const
+  equal((await fixture.engine.alterLinkConfigs('west', [change], { validateOnly: false })).isConnected, false)
 })

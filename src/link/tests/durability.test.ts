@@ -5,7 +5,9 @@ import { type TestContext, test } from 'node:test'
 import type { CreateMirrorRequest } from '../api/engine-api.ts'
 import { EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import type { FakeBrokers } from '../fakes/fake-brokers.ts'
+import { PeerFixture } from '../fakes/peer-clusters.ts'
 import { autoCreating, during, report, run, selection } from '../fakes/readiness-fixture.ts'
+import { responded, runAction } from '../fakes/reversed-peers.ts'
 
 const MIN_ISR = 'min.insync.replicas'
 
@@ -104,6 +106,26 @@ test('a less durable mirror fails a drill, and a cutover until it names the loss
   )
   deepEqual(await drillFindings(fixture), ['FAILED'])
   ok((await report(fixture, { accept: ['LESS_DURABLE'] })).ready)
+})
+
+test('a restored original has no finding, although its former mirror has more replicas than it', async t => {
+  const fixture = new PeerFixture()
+  t.after(() => fixture.stop())
+  const { east, west } = fixture
+  await fixture.start()
+  east.cluster.addTopic('orders', 1)
+  await west.engine.createMirror('twin', mirrorRequest('orders'))
+  await fixture.pass(1000)
+  await runAction(west, 'failover')
+  await fixture.pass(500)
+  equal((await responded(fixture, runAction(east, 'truncate-and-restore')))?.errorMessage, null)
+  await fixture.pass(2000)
+  const primary = west.asSource.topics.get('orders')
+  ok(primary)
+  primary.replicas = 3
+  const row = await responded(fixture, runAction(east, 'failover', { validateOnly: true }))
+  equal(row?.errorMessage, null)
+  deepEqual(row?.warnings?.filter(({ code }) => code === 'LESS_DURABLE' || code === 'NOT_COMPARED') ?? [], [])
 })
 
 test('a lower min.insync.replicas fails by itself', async t => {

@@ -29,7 +29,8 @@ test('connection settings rebuild the connections, and mirrors go on at their lo
   const { fixture, source } = await mirroring()
   const opened = fixture.source.opened.length
   await alter(fixture, [set('bootstrap.servers', 'other:9092'), set('replica.fetch.wait.max.ms', '250')])
-  equal(fixture.source.opened.length, opened + 1)
+  // The first connection tries the new address.
+  equal(fixture.source.opened.length, opened + 2)
   deepEqual(fixture.source.opened.at(-1)?.bootstrapServers, ['other:9092'])
   equal(fixture.source.openConnections, 1)
   source.append(batchAt(10, 10))
@@ -37,7 +38,7 @@ test('connection settings rebuild the connections, and mirrors go on at their lo
   equal(fixture.cluster.topicNamed('orders')?.logs[0]?.logEndOffset, 20)
   // What is no setting of the connection leaves it alone.
   await alter(fixture, [set('cluster.link.retry.timeout.ms', '1000'), set('topic.config.sync.include', 'retention.ms')])
-  equal(fixture.source.opened.length, opened + 1)
+  equal(fixture.source.opened.length, opened + 2)
   await fixture.engine.stop()
 })
 

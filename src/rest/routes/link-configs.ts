@@ -66,7 +66,7 @@ export function linkConfigRoutes(app: RestApp, context: RestContext): void {
       const validateOnly = query.validate_only === 'true' || body.validate_only === true
       const report = await context.engine.alterLinkConfigs(request.params.link_name, changes, {
         validateOnly,
-        ...(query.report === 'true' && { checksConnection: true }),
+        ...(body.accept && { accept: body.accept }),
       })
       return query.report === 'true' ? reply.send(reportData(report)) : reply.status(204).send(null)
     },

@@ -7,6 +7,7 @@ import { CutoverSummaryData } from './cutover-status.ts'
 import { ConfigEntries, item, list, nullable } from './envelope.ts'
 import { linkHealthFields } from './health.ts'
 import { lagFields } from './lag.ts'
+import { AcceptedLosses } from './mirrors.ts'
 import { RecoveryPointData } from './recovery.ts'
 import { type LinkState, type MirrorStatus, openState } from './states.ts'
 import { SchemaSyncData } from './subjects.ts'
@@ -118,7 +119,7 @@ export const LinkConfigDataList = list('KafkaLinkConfigDataList', LinkConfigData
 export type LinkConfigDataList = Static<typeof LinkConfigDataList>
 
 export const AlterLinkConfigsBody = Type.Object(
-  { data: ConfigChanges, validate_only: Type.Optional(Type.Boolean()) },
+  { data: ConfigChanges, validate_only: Type.Optional(Type.Boolean()), accept: AcceptedLosses },
   { additionalProperties: false },
 )
 

@@ -1,3 +1,4 @@
+/** The offsets to which the kill switch returns the groups, from the state that an engine has stored. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { RecoveryFixture } from '../../link/fakes/recovery-fixture.ts'

@@ -1,6 +1,6 @@
 /** The edge cases of `lockstep apply` and `export`, between two standalone nodes. The automation suite uses Kafka. */
 
-import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -199,7 +199,11 @@ test('one run repairs the credentials of a link and promotes its mirror', async 
       `sasl.password: \${env:${password}}`,
     ).replace(source.bootstrap, `127.0.0.1:${saslPort}`)
   await converges(file('a', 'FIRST'))
-  await admin.alterLinkConfigs('repaired', { 'sasl.username': 'FIRST', 'sasl.password': `\${env:SECOND}` })
+  await refused(file('a', 'SECOND'), /AUTHENTICATION_ERROR/)
+  const wrong = { 'sasl.username': 'FIRST', 'sasl.password': `\${env:SECOND}` }
+  await rejects(admin.alterLinkConfigs('repaired', wrong), /keeps its present properties/)
+  equal((await admin.describeLink('repaired')).link_state, 'ACTIVE')
+  await admin.alterLinkConfigs('repaired', wrong, { accept: ['SOURCE_CONNECTION'] })
   await eventually(async () => equal((await admin.describeLink('repaired')).link_state, 'FAILED'))
   await converges(file('{topic: a, state: promoted}', 'FIRST'), '--allow-promote')
 })

@@ -14,6 +14,7 @@ import type { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { RestError } from '../../support/rest-client.ts'
+import { breakConnection } from '../../support/scenarios/broken-connection.ts'
 import { chosenDestination, type Destination, startDestination } from '../../support/scenarios/destination.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { ADMIN, Credentials, GUEST } from '../../support/security/credentials.ts'
@@ -204,7 +205,7 @@ test('a user that is revoked and restored, and a bootstrap server that moves, co
   await link.alter({ ...at('MUTUAL'), 'security.protocol': 'SSL' })
   await produce('moving', { count: 10 })
   await seesEnd(link, 'moving', 30)
-  await link.alter({ 'bootstrap.servers': `127.0.0.1:${closedPort}` })
+  await breakConnection(node, link.name, { 'bootstrap.servers': `127.0.0.1:${closedPort}` })
   await seesError(link, 'BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR')
   await link.alter({ 'bootstrap.servers': `127.0.0.1:${closedPort},127.0.0.1:${ports.MUTUAL}` })
   await seesError(link, 'NO_ERROR')

@@ -1,4 +1,5 @@
 // Links with passwords and mirrors in every stable state, as an operator would have them before an upgrade.
+
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { type Admin, Partitioners, type Producer } from 'kafkajs'
 import { isControl } from '../../../src/kafka/protocol/batches/batch-header.ts'
@@ -11,6 +12,7 @@ import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-port.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
+import { breakConnection } from '../scenarios/broken-connection.ts'
 import { type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'
 import { passwordLinkConfigs, passwordListener } from '../security/password-source.ts'
 
@@ -149,9 +151,9 @@ export class Deployment {
     await main.alter({ 'cluster.link.retry.timeout.ms': '3000' })
     await MirrorLink.of(node, 'paused').alter({ 'cluster.link.paused': 'true' })
     const [unusedPort] = await freePorts(1)
-    await MirrorLink.of(node, 'unreachable').alter({ ...FAIL_FAST, 'bootstrap.servers': `127.0.0.1:${unusedPort}` })
+    await breakConnection(node, 'unreachable', { ...FAIL_FAST, 'bootstrap.servers': `127.0.0.1:${unusedPort}` })
     const wrongPassword = passwordLinkConfigs['sasl.jaas.config'].replace('s3cret', 'wrong')
-    await MirrorLink.of(node, 'refused').alter({ ...FAIL_FAST, 'sasl.jaas.config': wrongPassword })
+    await breakConnection(node, 'refused', { ...FAIL_FAST, 'sasl.jaas.config': wrongPassword })
     await this.assertRunning(node)
   }
 

@@ -4,6 +4,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { AlterLinkOptions, AlterLinkReport, LinkConfigChange } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { type AlteredConfigs, alterConfigs } from '../../config/alter-configs.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
@@ -40,11 +41,17 @@ export async function alterLinkConfigs(
   const decide = (current: LinkRecord): Decided => decided(current, changesTo(current), context)
   let altered = decide(link)
   await assertNodesSupport(context, altered.configs.overrides, link.configs)
-  const isTried =
-    options.checksConnection &&
-    dialsSource(altered.configs) &&
-    changesTo(link).some(({ name }) => CONNECTION_KEY.test(name))
+  const isTried = dialsSource(altered.configs) && changesTo(link).some(({ name }) => CONNECTION_KEY.test(name))
   const refusal = isTried && (await connectionError(context, { name: link.name, configs: altered.configs }))
+  const failure = `A connection with the new properties fails: ${refusal}`
+  if (refusal && (await isWorking(context, link)))
+    assertAccepted(
+      options,
+      coded(
+        'SOURCE_CONNECTION',
+        `${failure.replace(/\.$/, '')}. Mirroring would stop, so the link keeps its present properties.`,
+      ),
+    )
   const synced = copiedTopicConfigs(altered.configs)
   const mirrors = context.desired.mirrorsOf(link.linkId).filter(hasRemotePrimary)
   const deletions = (await mapAll(mirrors, record => deletionWarnings(context, record, { synced }))).flat()
@@ -71,7 +78,7 @@ export async function alterLinkConfigs(
   return {
     ...(isTried && { isConnected: !refusal }),
     warnings: [
-      ...coded('LINK_CHECK', refusal && `A connection with the new properties fails: ${refusal}`),
+      ...coded('LINK_CHECK', refusal && failure),
       ...deletions,
       ...altered.warnings,
       ...coded('LINK_CHECK', ...ofWrites),
@@ -79,6 +86,16 @@ export async function alterLinkConfigs(
     ],
     cleared: altered.cleared,
   }
+}
+
+/** An active link has open connections, which keep working after the source has revoked their password. */
+async function isWorking(
+  context: PlannedLinkContext,
+  { linkId, name, configs: overrides }: LinkRecord,
+): Promise<boolean> {
+  if (context.runtime(linkId)?.health.state === 'ACTIVE') return true
+  const configs = new LinkConfigs(overrides)
+  return dialsSource(configs) && (await connectionError(context, { name, configs })) === undefined
 }
 
 function decided(

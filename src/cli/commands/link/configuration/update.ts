@@ -1,11 +1,12 @@
 /** `lockstep link configuration update`, also spelled `lockstep link update`. */
 
+import type { Acceptance } from '../../../../core/vocabulary/losses.ts'
 import type { CommandAction } from '../../../command-row.ts'
 import { configChanges, locating, type UpdateOptions } from '../../../config-option.ts'
 import { printReport } from '../../../output.ts'
 import { hasSelection, type SelectionOptions, selectionConfigs } from '../../../selection-options.ts'
 
-export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOptions> = async (
+export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOptions & Acceptance> = async (
   context,
   [link = ''],
   options,
@@ -18,7 +19,7 @@ export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOpt
     )
     return selectionConfigs(options, new Map([...present, ...given]))
   })
-  const request = context.admin.alterLinkConfigs(link, changes, { validateOnly: isDry })
+  const request = context.admin.alterLinkConfigs(link, changes, { validateOnly: isDry, accept: options.accept })
   const report = await locating(origins, request)
   const cleared = report?.cleared_configs ?? []
   printReport(context, {
