@@ -81,6 +81,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'mirroring/kill-loop',
   'mirroring/mirror-kafka-4',
   'mirroring/node-balance',
+  'mirroring/safe-defaults',
   'security/authorization',
   'security/parser-fuzz',
   'security/security-links',
