@@ -116,6 +116,7 @@ async function joined(t: TestContext): Promise<DestinationAdapter> {
       commit: (groupId, offsets) => local.commitGroupOffsets(groupId, offsets),
       readShareStarts: unused,
       setShareStarts: unused,
+      removeMembers: unused,
       missingPermissions: unused,
     },
     nodeLogs: { call: unused },

@@ -10,7 +10,7 @@ import { commitWithoutMember, isDeletion } from './group-commit.ts'
 
 export type LinkedGroups = Pick<
   GroupCoordinator,
-  'ensureTopic' | 'fetchOffsets' | 'commitOffsets' | 'deleteOffsets' | 'describeGroup' | 'listGroups'
+  'ensureTopic' | 'fetchOffsets' | 'commitOffsets' | 'deleteOffsets' | 'describeGroup' | 'listGroups' | 'leave'
 > & {
   readonly consumers: Pick<GroupCoordinator['consumers'], 'find'>
 }

@@ -4,6 +4,7 @@ import type { Controller } from '../../broker/metadata/controller-port.ts'
 import type { ProducerIds } from '../../broker/replica/producer-ids.ts'
 import { mapAll } from '../../core/async/bounded-work.ts'
 import type { Uuid } from '../../core/uuid.ts'
+import type { GroupMember } from '../../core/vocabulary/group-members.ts'
 import type { Condition } from '../../core/vocabulary/health-reasons.ts'
 import type { Destination, DestinationAdapter, GroupCommit, GroupOffset, Takeover } from '../../link/ports/index.ts'
 import { ClusterDestination, type ClusterDestinationOptions } from './cluster-destination.ts'
@@ -88,6 +89,11 @@ export class LocalDestination extends ClusterDestination implements DestinationA
 
   setShareGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
     return setStarts(this.#options.groups(), groupId, offsets)
+  }
+
+  async removeGroupMembers(groupId: string, members: readonly GroupMember[]): Promise<void> {
+    const leaving = members.map(({ memberId, instanceId }) => ({ memberId, groupInstanceId: instanceId }))
+    await this.#options.groups().leave(groupId, leaving)
   }
 
   commitGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {

@@ -13,6 +13,8 @@ export interface GroupMembership {
   readonly hasMembers: boolean
   /** Empty despite `hasMembers` if the principal may not describe all topics of the group. */
   readonly members: readonly GroupMember[]
+  /** Set for a share group or a Streams group, whose members LeaveGroup does not remove. */
+  readonly keepsMembers?: true
 }
 
 const NAMED_MAX = 3

@@ -1,8 +1,10 @@
 /** Requests that change or delete a group without being its member. The connection must lead to its coordinator. */
 
+import type { GroupMember } from '../../core/vocabulary/group-members.ts'
 import { ErrorCode } from '../protocol/errors.ts'
 import { OffsetCommitApi } from '../protocol/messages/08-offset-commit.ts'
 import { HeartbeatApi } from '../protocol/messages/12-heartbeat.ts'
+import { LeaveGroupApi } from '../protocol/messages/13-leave-group.ts'
 import { DeleteGroupsApi } from '../protocol/messages/42-delete-groups.ts'
 import { OffsetDeleteApi, type OffsetDeleteResponse } from '../protocol/messages/47-offset-delete.ts'
 import { AlterShareGroupOffsetsApi } from '../protocol/messages/91-alter-share-group-offsets.ts'
@@ -53,6 +55,21 @@ export const alterShareOffsets: OffsetsChange = async (to, groupId, offsets, tim
   const { response } = await to.send(AlterShareGroupOffsetsApi, { groupId, topics }, { timeoutMs })
   const results = response.responses.map(({ topicName: name, partitions }) => ({ name, partitions }))
   return [response.errorCode, ...codesOf(offsets, results)]
+}
+
+/**
+ * Needs READ on the group, like a commit. Resolves to the error code of the group. A member that is unknown has left
+ * already, or uses the consumer protocol on a broker before Kafka 4.0.
+ */
+export async function removeMembers(
+  to: Connection,
+  groupId: string,
+  leaving: readonly GroupMember[],
+  timeoutMs?: number,
+): Promise<number> {
+  const reason = 'Lockstep is setting the offsets of the group'
+  const members = leaving.map(({ memberId, instanceId: groupInstanceId }) => ({ memberId, groupInstanceId, reason }))
+  return (await to.send(LeaveGroupApi, { groupId, memberId: '', members }, { timeoutMs })).response.errorCode
 }
 
 export const deleteGroup = async (to: Connection, groupId: string): Promise<{ readonly errorCode: number }> =>

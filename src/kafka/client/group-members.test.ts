@@ -56,7 +56,7 @@ function membersAt(codes: Readonly<Record<string, number>>, states: Readonly<Rec
 
 test('the members of a Streams group are found, and an unknown group has none', async () => {
   deepEqual(await Promise.all(['words', 'absent'].map(membersAt({ words: ErrorCode.NONE }))), [
-    { hasMembers: true, members: [member] },
+    { hasMembers: true, members: [member], keepsMembers: true },
     { hasMembers: false, members: [] },
   ])
 })

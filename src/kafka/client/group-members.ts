@@ -85,7 +85,9 @@ export const groupMembers: SharedApi<string, GroupMembership> = {
       const members = found
         .flatMap<Member>(group => checked(`Describing group ${groupId}`, group).members)
         .map(memberOf)
-      return { hasMembers: members.length > 0, members }
+      const keepsMembers =
+        members.length > 0 && found.some(group => group?.type === 'share' || group?.type === 'streams')
+      return { hasMembers: members.length > 0, members, ...(keepsMembers && { keepsMembers }) }
     }
   },
 }

@@ -577,4 +577,6 @@ export interface GroupOffsetAge extends Pick<GroupOffsetView, 'group' | 'state' 
   readonly repeatedRecords?: number | null
   /** Failover: about how many more records the group has processed at the source after that commit. Null if unknown. */
   readonly estimatedRepeats?: number | null
+  /** Failover: the new records that a job skips if it resumes from its own copy of that commit. Absent if none. */
+  readonly checkpointSkips?: number
 }

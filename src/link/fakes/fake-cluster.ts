@@ -30,7 +30,7 @@ import {
 import type { CrashingProcess } from './crashing-process.ts'
 import { FakeBrokers } from './fake-brokers.ts'
 import { FakeFence } from './fake-fence.ts'
-import { FakeGroupConfigs, type FakeGroups, readableGroups, writeOffsets } from './fake-groups.ts'
+import { FakeGroupConfigs, type FakeGroups, readableGroups, removeMembers, writeOffsets } from './fake-groups.ts'
 import { FakeHolds, type Leads } from './fake-holds.ts'
 import { FakeMirrorLog, FakePartition, ledByKafka } from './fake-mirror-log.ts'
 
@@ -307,6 +307,8 @@ export class FakeCluster {
         process.effect('alter group configs', () => this.groupConfigs.alter(groupId, changes)),
       setShareGroupOffsets: (groupId, offsets) =>
         process.effect('set share group offsets', () => writeOffsets(this.shareGroups, groupId, offsets)),
+      removeGroupMembers: (groupId, members) =>
+        process.effect('remove group members', () => removeMembers(this.groups, groupId, members)),
       commitGroupOffsets: (groupId, offsets) =>
         process.effect('commit group offsets', () => this.commit(groupId, offsets)),
       handOver: producerHandOver({

@@ -14,12 +14,28 @@ import {
   type SourceGroups,
 } from '../ports/index.ts'
 
-/** By group: offsets by topic/partition, and whether members hold the group. */
-export type FakeGroups = Map<string, { offsets: Map<string, GroupOffset>; hasMembers: boolean }>
+/** By group: offsets by topic/partition, and whether members hold the group. Only listed members can be removed. */
+export type FakeGroups = Map<
+  string,
+  { offsets: Map<string, GroupOffset>; hasMembers: boolean; members?: readonly GroupMember[] }
+>
 
 function readOffsets(groups: FakeGroups, groupId: string): DestinationGroup {
   const group = groups.get(groupId)
-  return { kind: 'offsets', offsets: [...(group?.offsets.values() ?? [])], hasMembers: group?.hasMembers ?? false }
+  const { hasMembers = false, members } = group ?? {}
+  return {
+    kind: 'offsets',
+    offsets: [...(group?.offsets.values() ?? [])],
+    hasMembers,
+    ...(hasMembers && members && { members }),
+  }
+}
+
+export function removeMembers(groups: FakeGroups, groupId: string, leaving: readonly GroupMember[]): void {
+  const group = groups.get(groupId)
+  if (!group?.members) return
+  group.members = group.members.filter(member => !leaving.includes(member))
+  group.hasMembers = group.members.length > 0
 }
 
 export function writeOffsets(groups: FakeGroups, groupId: string, offsets: readonly GroupOffset[]): GroupCommit {

@@ -6,6 +6,7 @@
 
 import type { Uuid } from '../../core/uuid.ts'
 import type { GroupConfigResults } from '../../core/vocabulary/group-config-result.ts'
+import type { GroupMember } from '../../core/vocabulary/group-members.ts'
 import type { Condition, HealthCode } from '../../core/vocabulary/health-reasons.ts'
 import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { TopicHold } from '../../core/vocabulary/visible-end.ts'
@@ -210,7 +211,9 @@ export interface DestinationAdmin {
   alterTopicConfigs(topicId: Uuid, changes: ReadonlyMap<string, string | null>): Promise<void>
   /** Commits without a member id. A group that has members refuses that, and nothing is written. */
   commitGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
-  /** The same for a share group, which is created if it does not exist. */
+  /** Removes members from a consumer group. They join again by themselves. Only a commit shows that it has worked. */
+  removeGroupMembers(groupId: string, members: readonly GroupMember[]): Promise<void>
+  /** Like `commitGroupOffsets` for a share group, which is created if it does not exist. */
   setShareGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit>
   /** Sets overrides, or with null removes them. Resolves to the reason if the cluster refuses that, and changes nothing. */
   alterGroupConfigs(groupId: string, changes: ReadonlyMap<string, string | null>): Promise<string | undefined>

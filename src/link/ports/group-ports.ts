@@ -75,6 +75,8 @@ export type DestinationGroup =
       readonly hasMembers: boolean
       /** Absent if the group has none, or they are unknown. */
       readonly members?: readonly GroupMember[]
+      /** Set for a share group or a Streams group, whose members LeaveGroup does not remove. */
+      readonly keepsMembers?: true
     }
   /** Its coordinator is loading, cannot be reached, or refuses the nodes. */
   | ({ readonly kind: 'retriable' } & GroupFailure)

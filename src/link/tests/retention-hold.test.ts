@@ -150,6 +150,15 @@ test("an operator's limit stays, and so does the unlimited retention that a requ
   equal(limit(), '-1')
 })
 
+test('the deletion of a link keeps the records, and names the limit to set', async t => {
+  const { fixture, limit } = await mirroring(t)
+  for (const validateOnly of [true, false]) {
+    const report = await fixture.engine.deleteLink('west', { force: true, validateOnly })
+    match(holdOf(report), /^Without the link, .* Set retention\.ms=604800000 .*: billing\.$/)
+  }
+  equal(limit(), '-1')
+})
+
 test("a mirror's own retention ends where the unread records of a synced group begin", async t => {
   const { fixture, topic, pass } = await mirroring(t, { link: { 'topic.config.sync.include': 'segment.ms' } })
   await fixture.engine.alterOwnRetention('orders', new Map([['retention.ms', '1000']]), { validateOnly: false })

@@ -243,6 +243,8 @@ export const AlterMirrorsData = Type.Object({
        * is unknown. Earlier releases omit it.
        */
       estimated_repeats: Type.Optional(nullable(Type.Integer())),
+      /** Only if that commit lies beyond the mirror: the new records that a job skips if it restores it from a checkpoint. */
+      checkpoint_skips: Type.Optional(Type.Integer()),
     }),
   ),
   /** Only in a failover with estimated repeats: the link's `consumer.offset.sync.ms`. */

@@ -36,3 +36,12 @@ test('an outage is one finding, and the same codes stay while the source respond
   deepEqual(findings(lost), ['orders: No response.'])
   deepEqual(findings(rowOf('orders', unread)), ['No groups.', 'No ACLs.'])
 })
+
+test('the repeated records do not hide what a job skips from its checkpoint', () => {
+  const counts = { repeated_records: 48, estimated_repeats: 0, checkpoint_skips: 252 }
+  const group_offsets = [{ group_id: 'fraud', state: 'CLAMPED', age_ms: 0, reason: null, ...counts }]
+  deepEqual(
+    failoverSummary([{ ...rowOf('orders', {}), group_offsets }]).repeated,
+    '48 records that fraud had committed. From its own checkpoint, fraud would skip 252 new records instead.',
+  )
+})

@@ -76,6 +76,9 @@ function repeatedText(rows: readonly AlterRow[]): string {
   )
   const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
   const unstored = rows.flatMap(row => (row.warning_codes?.includes('REPORT_INCOMPLETE') ? row.mirror_topic_name : []))
+  const skips = counted(sum(offsets.map(offset => offset.checkpoint_skips)), 'new record')
+  const ahead = groupsWith(offset => offset.checkpoint_skips)
+  const ofCheckpoints = ahead.length > 0 && `From its own checkpoint, ${namesOf(ahead)} would skip ${skips} instead.`
   const found = sentences(
     rewound.length > 0 && `${records} that ${namesOf(rewound)} had committed.`,
     estimateText(rows),
@@ -88,9 +91,10 @@ function repeatedText(rows: readonly AlterRow[]): string {
     offsets.length === 0
       ? 'Unknown, because no group offsets are known for these topics.'
       : 'Only what the groups had not committed at the source.'
-  if (!rows.some(endsAtCut)) return found || usual
+  if (!rows.some(endsAtCut)) return sentences(found || usual, ofCheckpoints)
   const others = rows.filter(row => !endsAtCut(row))
-  const ofOthers = found || (others.length > 0 && `Other topics: ${repeatedText(others)}`)
+  const ofOthers =
+    (found && sentences(found, ofCheckpoints)) || (others.length > 0 && `Other topics: ${repeatedText(others)}`)
   return sentences('Nothing for the groups of a consistent set.', ofOthers)
 }
 

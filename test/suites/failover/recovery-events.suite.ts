@@ -13,6 +13,7 @@ import { freePorts } from '../../support/free-port.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { startJoinedNode } from '../../support/kafka/joined-node.ts'
+import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { awaitRecoveryPoint } from '../../support/recovery/await-point.ts'
 import { type LaggingLine, startLaggingLine } from '../../support/recovery/lagging-line.ts'
@@ -20,7 +21,7 @@ import { skipWithout } from '../../support/requirements.ts'
 import { kafkaSide, type ModeDestination, startClientMode } from '../../support/scenarios/both-modes.ts'
 import { startSourceBehind } from '../../support/scenarios/distant-source.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
-import type { TopicSide } from '../../support/scenarios/topic-side.ts'
+import { TopicSide } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
 const POLL = { intervalMs: 500 }
@@ -46,6 +47,8 @@ const offsetOf = async (side: TopicSide, group: string, topic: string) =>
 /** Its link and its group have its name, and its topics begin with it. */
 class Job {
   readonly name: string
+  /** Further groups that commit what the job commits. */
+  readonly twins: string[] = []
   #orders = 0
 
   constructor(name: string) {
@@ -75,7 +78,7 @@ class Job {
     const { name } = this
     for (const topic of ['orders', output]) await source.produce(`${name}-${topic}`, { generate: { count } })
     this.#orders += count
-    await commit(source, name, { [`${name}-orders-0`]: this.#orders })
+    for (const group of [...this.twins, name]) await commit(source, group, { [`${name}-orders-0`]: this.#orders })
     await everywhere(({ side }) => eventually(async () => equal(await this.offsetAt(side), this.#orders), POLL))
   }
 
@@ -145,6 +148,26 @@ const resumesAt = (offset: number) => async (job: Job, at: ModeDestination) => {
 const namesItsOffsets = async (job: Job, at: ModeDestination) => {
   for (const query of ['?validate_only=true', ''])
     match(warningsOf(await job.failOver(at, query)), RegExp(`may be missing.*"${job.name}" to 100 in partition 0`))
+}
+
+/** The properties of Java consumers, by group. */
+const MEMBERS = {
+  'early-classic': {},
+  'early-static': { 'group.instance.id': 'pod-0' },
+  'early-consumer': { 'group.protocol': 'consumer' },
+}
+
+/** Resolves once the consumer has its position, to a check that it has read the records from this offset on. */
+async function joinEarly({ side, mode }: ModeDestination, group: string, properties: object, t: TestContext) {
+  const call = <T>(op: string, args: object = {}) => side.call<T>('consumer', { id: `${mode}-${group}`, op, ...args })
+  await call('open', { properties: { 'group.id': group, ...properties } })
+  t.after(() => call('close', { seconds: 1 }))
+  await call('subscribe', { topics: ['early-orders'] })
+  await eventually(async () => equal(await call('position', { partition: 'early-orders-0' }), 400), POLL)
+  return async (offset: number) => {
+    await eventually(async () => equal((await call<{ records: number }>('state')).records, 400 - offset), POLL)
+    equal((await call<[string, number][]>('take'))[0]?.[1], offset, group)
+  }
 }
 
 const EVENTS: Record<string, Event> = {
@@ -244,17 +267,45 @@ const EVENTS: Record<string, Event> = {
     },
   },
   early: {
-    title: 'a group with an early member gets the offsets to reset to',
-    happen: job => job.start().then(() => job.lag()),
+    title: 'members that have joined early read the rewound offsets',
+    async happen(job) {
+      job.twins.push(...Object.keys(MEMBERS))
+      await job.start()
+      await job.lag()
+    },
     async check(job, at, t) {
       const kafka = retryingKafkaJs(at.side.bootstrap)
       const consumer = kafka.consumer({ groupId: job.name, maxWaitTimeInMs: 200 })
       t.after(() => consumer.disconnect())
       await consumer.subscribe({ topics: ['early-orders'] })
       const joined = new Promise(resolve => consumer.on(consumer.events.GROUP_JOIN, resolve))
-      await consumer.run({ autoCommit: false, eachMessage: async () => {} })
-      await joined
-      await namesItsOffsets(job, at)
+      const read: string[] = []
+      await consumer.run({ autoCommit: false, eachMessage: async ({ message }) => void read.push(message.offset) })
+      const members = Object.entries(MEMBERS).map(([group, properties]) => joinEarly(at, group, properties, t))
+      const [checks] = await Promise.all([Promise.all(members), joined])
+      doesNotMatch(warningsOf(await job.failOver(at, '?validate_only=true')), /may be missing/)
+      await resumesAt(100)(job, at)
+      for (const hasReadFrom of checks) await hasReadFrom(100)
+      await eventually(async () => deepEqual([read[0], read.length], ['100', 300]), POLL)
+    },
+  },
+  backlog: {
+    title: 'retention keeps the records that a group has not read',
+    async happen(job) {
+      await source.createTopic('backlog-jobs', { configs: { 'retention.ms': '3600000' } })
+      await source.produce('backlog-jobs', { generate: { count: 1000 } })
+      await commit(source, 'backlog-slow', { 'backlog-jobs-0': 400 })
+      await job.start()
+      await everywhere(async ({ node, side }) => {
+        await MirrorLink.of(node, job.name).mirror('backlog-jobs')
+        await eventually(async () => equal(await offsetOf(side, 'backlog-slow', 'backlog-jobs'), 400), POLL)
+      })
+      await job.isCovered()
+    },
+    async check(job, at) {
+      match(warningsOf(await job.failOver(at)), /"backlog-jobs" that these groups have not read: backlog-slow\./)
+      await eventually(async () => equal((await at.side.describe('backlog-jobs')).configs['retention.ms'], '-1'), POLL)
+      await commit(at.side, 'backlog-slow', { 'backlog-jobs-0': 1000 })
     },
   },
   conflict: {
@@ -346,14 +397,19 @@ before(async () => {
     const cluster = await opened.add(KafkaCluster.start({ version: '4.3.1' }))
     return { mode: 'joined', node: await opened.add(startJoinedNode(cluster)), side: kafkaSide(driver, cluster) }
   }
+  const standalone = async (): Promise<ModeDestination> => {
+    const node = await opened.add(LockstepNode.start())
+    return { mode: 'standalone', node, side: new TopicSide(driver, node) }
+  }
   const starts = [
     startSourceBehind(opened, { port, bootstrap: `127.0.0.1:${near}` }),
     joined(),
     startClientMode(opened, driver),
+    standalone(),
   ] as const
   await Promise.allSettled(starts)
-  const [behind, ...both] = await Promise.all(starts)
-  destinations = both
+  const [behind, ...all] = await Promise.all(starts)
+  destinations = all
   bootstrap = behind.bootstrap
   source = kafkaSide(driver, behind.cluster)
   for (const [name, { happen }] of Object.entries(EVENTS)) {
@@ -369,10 +425,16 @@ before(async () => {
 })
 after(() => opened.close())
 
-for (const mode of ['joined', 'client'])
+for (const mode of ['joined', 'client', 'standalone'])
   for (const [name, { title, check }] of Object.entries(EVENTS))
     test(`${mode}: ${title}`, { skip }, async t => {
       const [job, at] = [await jobs.get(name), destinations.find(each => each.mode === mode)]
       ok(job && at)
       await check(job, at, t)
     })
+
+test('a held retention returns by itself once the group has read the records', { skip }, async () => {
+  await everywhere(({ side }) =>
+    eventually(async () => equal((await side.describe('backlog-jobs')).configs['retention.ms'], '3600000'), POLL),
+  )
+})

@@ -26,7 +26,7 @@ export interface ClientGroupsOptions {
 
 type ClientGroups = Pick<
   DestinationAdapter,
-  'groups' | 'commitGroupOffsets' | 'setShareGroupOffsets' | 'groupConfigs' | 'alterGroupConfigs'
+  'groups' | 'commitGroupOffsets' | 'removeGroupMembers' | 'setShareGroupOffsets' | 'groupConfigs' | 'alterGroupConfigs'
 > & {
   readonly shareGroups: DestinationGroups
   readonly missingOnGroups: GroupRequests['missingPermissions']
@@ -61,6 +61,7 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
     },
     missingOnGroups: groupIds => requests.missingPermissions(groupIds),
     commitGroupOffsets: (groupId, offsets) => requests.commit(groupId, offsets),
+    removeGroupMembers: (groupId, members) => requests.removeMembers(groupId, members),
     setShareGroupOffsets: (groupId, offsets) => requests.setShareStarts(groupId, offsets),
   }
 }

@@ -2,10 +2,16 @@
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { sleep } from '../../../core/async/clock.ts'
-import type { GroupMembership } from '../../../core/vocabulary/group-members.ts'
+import type { GroupMember, GroupMembership } from '../../../core/vocabulary/group-members.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { ConnectionLanes, type ConnectionOpener } from '../../../kafka/client/connection-lanes.ts'
-import { alterShareOffsets, commitOffsets, deleteOffsets, deniesCommits } from '../../../kafka/client/group-changes.ts'
+import {
+  alterShareOffsets,
+  commitOffsets,
+  deleteOffsets,
+  deniesCommits,
+  removeMembers,
+} from '../../../kafka/client/group-changes.ts'
 import { groupMembers } from '../../../kafka/client/group-members.ts'
 import {
   describeShareGroupOffsets,
@@ -85,6 +91,15 @@ export class GroupRequests {
     })
   }
 
+  /** The commit that follows reports a refusal, because it needs the same permission. */
+  async removeMembers(groupId: string, members: readonly GroupMember[]): Promise<void> {
+    await this.#write(groupId, async connection => {
+      const errorCode = await removeMembers(connection, groupId, members, COMMIT_MS)
+      if (isCoordinatorError(errorCode)) throw new BrokerError('LeaveGroup', errorCode)
+      return { errorCode }
+    })
+  }
+
   /** Creates the group if it does not exist. */
   async setShareStarts(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
     const result = await this.#write(groupId, connection => setStartsAt(connection, groupId, offsets))
@@ -136,12 +151,15 @@ function unreadable(errorCode: number, of: { groupId: string; topic?: string }):
   return { kind: 'retriable', ...failureOf(errorCode, of) }
 }
 
-const groupOf = (offsets: readonly PartitionOffset[], { hasMembers, members }: GroupMembership): DestinationGroup => ({
+const groupOf = (
+  offsets: readonly PartitionOffset[],
+  { members, ...membership }: GroupMembership,
+): DestinationGroup => ({
   kind: 'offsets',
   offsets: offsets
     .filter(hasOffset)
     .map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata })),
-  hasMembers,
+  ...membership,
   ...(members.length > 0 && { members }),
 })
 

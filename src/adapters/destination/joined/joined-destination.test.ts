@@ -69,6 +69,7 @@ function fixture(options: { nodes: number[]; topics?: Record<string, number[][]>
       commit: unused,
       readShareStarts: unused,
       setShareStarts: unused,
+      removeMembers: unused,
       missingPermissions: unused,
     },
     random: seededRandom(5),

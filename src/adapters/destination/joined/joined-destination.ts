@@ -23,6 +23,7 @@ import { javaReplicas, lockstepReplicas } from '../../../broker/metadata/placeme
 import { Batcher } from '../../../core/async/batcher.ts'
 import type { Random } from '../../../core/async/random.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import type { GroupMember } from '../../../core/vocabulary/group-members.ts'
 import { type Condition, condition } from '../../../core/vocabulary/health-reasons.ts'
 import type { BrokerClient } from '../../../kafka/client/broker-client.ts'
 import { OPERATIONS_OMITTED, requestMetadata } from '../../../kafka/client/metadata-request.ts'
@@ -69,7 +70,10 @@ export interface JoinedDestinationOptions extends ClusterDestinationOptions {
   readonly nodeLogs: Pick<NodeLogs, 'call'>
   readonly barrier: Pick<ProducerIdBarrier, 'raiseAbove' | 'mayBeInUse' | 'settled'>
   readonly transactions: Pick<TransactionAborts, 'abort'>
-  readonly groups: Pick<GroupRequests, 'read' | 'commit' | 'readShareStarts' | 'setShareStarts' | 'missingPermissions'>
+  readonly groups: Pick<
+    GroupRequests,
+    'read' | 'commit' | 'readShareStarts' | 'setShareStarts' | 'removeMembers' | 'missingPermissions'
+  >
   readonly brokers: Connections
   readonly random: Random
   readonly staleReason: () => string | undefined
@@ -283,6 +287,10 @@ export class JoinedDestination extends ClusterDestination implements Destination
 
   setShareGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
     return this.#options.groups.setShareStarts(groupId, offsets)
+  }
+
+  removeGroupMembers(groupId: string, members: readonly GroupMember[]): Promise<void> {
+    return this.#options.groups.removeMembers(groupId, members)
   }
 
   commitGroupOffsets(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {

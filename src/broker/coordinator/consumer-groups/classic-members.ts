@@ -185,7 +185,7 @@ function rebalancing(shard: ConsumerMembership, groupId: string, member: Consume
   return new CoordinatorError(ErrorCode.REBALANCE_IN_PROGRESS)
 }
 
-/** Resolves when the leaving is durable. Throws CoordinatorError. */
+/** As in Kafka 4, it removes members of either protocol. Resolves when that is durable. Throws CoordinatorError. */
 export async function leaveConsumerGroup(
   shard: ConsumerMembership,
   group: ConsumerGroup,
@@ -197,7 +197,7 @@ export async function leaveConsumerGroup(
       // Administrators remove a static member by its instance id alone.
       const byInstance = groupInstanceId !== null && memberId === '' && draft.group.staticMember(groupInstanceId)
       const id = byInstance ? byInstance.id : memberId
-      const { member } = classicMember(draft.group, { memberId: id, groupInstanceId })
+      const member = presentMember(draft.group, id, groupInstanceId)
       draft.removeMember(member)
       return { memberId: member.id, groupInstanceId, errorCode: ErrorCode.NONE }
     } catch (error) {

@@ -43,9 +43,10 @@ import {
 import { finishMirrorCreation } from '../mirrors/create-mirror.ts'
 import { returnOffsets, topicsWithKeptOffsets } from '../restore/return-offsets.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
+import { abandonedHoldWarnings, advanceRetentionHold, isRetentionHeld } from '../stop/retention-hold.ts'
 import { deletionWarnings, endRetryWindows } from '../stop/retry-window.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
-import { keepsRetention, readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
+import { keepsRetention, neededHold, readSourceRetention, retentionAtRisk } from '../stop/stop-retention.ts'
 
 type Context = StopContext &
   Pick<
@@ -101,6 +102,7 @@ export async function deleteLink(
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
     const refusals = await failOverAll(context, link.linkId, { isPreview: true })
+    warnings.push(...abandonedHoldWarnings(await withPlannedHolds(context, link)))
     return {
       failedOver: open,
       warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))],
@@ -151,10 +153,21 @@ const lockedWarning = ({ subjects, reason }: Unreleased): string =>
   `The subjects ${listed(subjects)} stay in IMPORT mode at the destination. ` +
   `Set each to READWRITE with PUT /mode/SUBJECT. They could not be released: ${reason}`
 
+/** The link's mirrors, with the retention holds that their failover would begin. */
+const withPlannedHolds = (context: Context, link: LinkRecord): Promise<MirrorRecord[]> =>
+  mapAll(context.desired.mirrorsOf(link.linkId), async mirror => {
+    const mayHold = hasSourceOffsets(mirror) && !keepsRetention(context, link, {})
+    const retentionHold = mayHold ? await neededHold(context, mirror) : undefined
+    return retentionHold ? { ...mirror, retentionHold } : mirror
+  })
+
 async function retentionWarnings(context: Context, link: LinkRecord, topics: readonly string[]): Promise<string[]> {
   await readSourceRetention(context, link, topics)
   const mirrors = topics.flatMap(topic => context.desired.mirror(link.linkId, topic) ?? []).filter(hasSourceOffsets)
-  const risks = await mapAll(mirrors, async mirror => (await retentionAtRisk(context, mirror)).retentionBytesAtRisk)
+  const risks = await mapAll(
+    mirrors,
+    async mirror => (await retentionAtRisk(context, mirror, await neededHold(context, mirror))).retentionBytesAtRisk,
+  )
   const bytes = risks.reduce((sum: number, one) => sum + (one ?? 0), 0)
   const unknown = mirrors.filter((_, index) => risks[index] === undefined).map(({ mirrorTopic }) => mirrorTopic)
   return [
@@ -189,7 +202,9 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     .toArray())
     await context.operations.run(topicNameQueue(creation.mirrorTopic), () => finishMirrorCreation(context, creation))
   // The mirrors' records go with the link, so nothing else would name a refused config or a marker.
-  const ofStops = await failOverAll(context, linkId, { isPreview: false })
+  const ofStops = (await failOverAll(context, linkId, { isPreview: false })).filter(
+    ({ code }) => code !== 'RETENTION_HELD',
+  )
   // The offsets that a recopy has kept go with the link too.
   await mapAll(topicsWithKeptOffsets(context, linkId), id =>
     returnOffsets(context, id).catch(error =>
@@ -199,7 +214,12 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
       }),
     ),
   )
-  const warnings = [...ofStops, ...(await endRetryWindows(context, linkId))]
+  const ofWindows = await endRetryWindows(context, linkId)
+  // A hold that cannot be checked is reported like one that is still needed.
+  const held = context.desired.mirrorsOf(linkId).filter(isRetentionHeld)
+  await mapAll(held, record => advanceRetentionHold(context, record).catch(() => {}))
+  ofStops.push(...abandonedHoldWarnings(context.desired.mirrorsOf(linkId)))
+  const warnings = [...ofStops, ...ofWindows]
   await context.operations.run(linkQueue(linkId), async () => {
     const link = context.desired.link(linkId)
     if (!link) return

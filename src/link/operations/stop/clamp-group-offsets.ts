@@ -15,7 +15,8 @@ import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
-import { type GroupKind, groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
+import { commitOverMembers, hasLastingMembers } from '../../tasks/groups/commit-over-members.ts'
+import { consumerGroupKind, type GroupKind, groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../../tasks/groups/plan-group.ts'
 
@@ -50,8 +51,16 @@ export async function clampGroupOffsets(
   const deadline = { clock, untilMs: clock.monotonicMs() + retryDeadlineMs }
   const targetOf: Rewrite['targetOf'] = async (own, here) => {
     const limit = await limits.inLog(own)
-    return here.offset > limit.offset ? limit : undefined
+    if (here) return here.offset > limit.offset ? limit : undefined
+    if (!limits.isFailover(own)) return undefined
+    const { topic, partition, offset, source } = own
+    return offset > limit.offset
+      ? limit
+      : { topic, partition, offset, metadata: (offset === source?.offset && source.metadata) || '' }
   }
+  /** Members have kept the sync from committing the group's first offset, so they would apply auto.offset.reset. */
+  const isUncommitted = (group: string, own: WrittenOffset): boolean =>
+    limits.isFailover(own) && own.previousOffset < 0 && groupStates.of(group, placeText(own))?.state === 'IN_USE'
   /** Resolves to the group and its error, if it fails. */
   const clamp = async (group: string, topics: readonly string[]): Promise<string[]> => {
     try {
@@ -72,7 +81,7 @@ export async function clampGroupOffsets(
   for (const group of desired.groupsWrittenBy(linkId).filter(syncedGroups(configs))) {
     const beyond = desired
       .groupOffsets(linkId, group)
-      .filter(own => Math.max(own.offset, own.previousOffset) > limits.of(own).offset)
+      .filter(own => Math.max(own.offset, own.previousOffset) > limits.of(own).offset || isUncommitted(group, own))
     if (beyond.length === 0) continue
     const topics = [...new Set(beyond.map(({ topic }) => topic))]
     const clamped = clamp(group, topics)
@@ -111,6 +120,11 @@ class OffsetLimits {
       : { topic, partition, offset: end, metadata: '', isRewind: false }
   }
 
+  isFailover({ topic }: WrittenOffset): boolean {
+    const mirror = this.#mirrors.get(topic)
+    return mirror !== undefined && this.#context.desired.mirror(mirror.linkId, topic)?.stopping?.action === 'failover'
+  }
+
   /** Below the log start offset, a consumer would apply auto.offset.reset, and could skip to the end. */
   async inLog(own: WrittenOffset): Promise<GroupOffset> {
     const { isRewind, ...limit } = this.of(own)
@@ -134,8 +148,11 @@ class OffsetLimits {
 interface Rewrite {
   readonly group: string
   readonly linkId: Uuid
-  /** The new offset of a partition in which the group has the link's own. Undefined leaves it. */
-  readonly targetOf: (own: WrittenOffset, here: GroupOffset) => Promise<GroupOffset | undefined>
+  /**
+   * The new offset of a partition in which the group has the link's own, or in which a group with members has none.
+   * Undefined leaves it.
+   */
+  readonly targetOf: (own: WrittenOffset, here: GroupOffset | undefined) => Promise<GroupOffset | undefined>
   /** The group resumes with the same record, so the stop waits only this long to read it, and its rows keep their state. */
   readonly optionalMs?: number
   readonly states: GroupSyncStates
@@ -159,15 +176,19 @@ async function rewriteOfKind(
   { linkId, group, targetOf, optionalMs, states, kind }: Rewrite & { readonly kind: GroupKind },
 ): Promise<number> {
   const written = desired.groupOffsets(linkId, group)
-  const ours = new Map(written.map(offset => [placeText(offset), offset]))
   const read = kind.here(destination, group)
   const found = await (optionalMs === undefined ? read : within(read, clock, optionalMs))
   if (found.kind !== 'offsets') throw new Error(found.message)
-  // Its members own the group's offsets, and the coordinator would refuse the commit.
-  if (found.hasMembers) return 0
-  const targets = await mapAll(found.offsets, async (here): Promise<GroupOffset[]> => {
-    const own = ours.get(placeText(here))
-    if (!own || (here.offset !== own.offset && here.offset !== own.previousOffset)) return []
+  // An optional change is not worth a rebalance.
+  const removesMembers = kind === consumerGroupKind && optionalMs === undefined
+  if (removesMembers ? hasLastingMembers(found) : found.hasMembers) return 0
+  const present = new Map(found.offsets.map(here => [placeText(here), here]))
+  const targets = await mapAll(written, async (own): Promise<GroupOffset[]> => {
+    const here = present.get(placeText(own))
+    const isOwn = here
+      ? here.offset === own.offset || here.offset === own.previousOffset
+      : found.hasMembers && own.source
+    if (!isOwn) return []
     const target = await targetOf(own, here)
     return target ? [target] : []
   })
@@ -182,7 +203,9 @@ async function rewriteOfKind(
   for (const write of writes) report(write, { syncedOffset: undefined })
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
-  const outcome = await kind.write(admin(), group, writes)
+  const outcome = await (removesMembers
+    ? commitOverMembers({ destination, admin }, group, writes)
+    : kind.write(admin(), group, writes))
   if (outcome.kind !== 'committed') throw new Error(`the commit was refused: ${outcome.kind}`)
   for (const write of writes) report(write, { syncedOffset: write.offset })
   return writes.length

@@ -51,9 +51,9 @@ export async function passEndMarkers(
     const range = ranges.get(placeText(place))
     return range && place.offset >= range.from && place.offset < range.to ? range : undefined
   }
-  const targetOf = async (_own: unknown, here: GroupOffset): Promise<GroupOffset | undefined> => {
-    const range = rangeAt(here)
-    return range && (await range.hasOnlyMarkers()) ? { ...here, offset: range.to } : undefined
+  const targetOf = async (_own: unknown, here: GroupOffset | undefined): Promise<GroupOffset | undefined> => {
+    const range = here && rangeAt(here)
+    return here && range && (await range.hasOnlyMarkers()) ? { ...here, offset: range.to } : undefined
   }
   // An excluded group may have moved here and not started yet. But a peer copies its offsets back to the source topic,
   // which can have records where this one has markers.

@@ -128,6 +128,18 @@ export interface FailoverGroup {
   /** The first offsets to which the operator must reset the group, because the failover could not. */
   readonly resets: readonly { readonly partition: number; readonly offset: number }[]
   readonly resetCount: number
+  /** Present if its last commit at the source lies beyond the end of the mirror. */
+  readonly ahead?: CommitsAhead | undefined
+}
+
+export interface CommitsAhead {
+  /** The first such partition, with the commit and the end of the mirrored records. */
+  readonly partition: number
+  readonly offset: number
+  readonly endOffset: number
+  /** The number of such partitions, and of the offsets between their ends and their commits. */
+  readonly partitions: number
+  readonly records: number
 }
 
 export interface PlannedPartition {
@@ -149,8 +161,8 @@ const GROUP_BYTES_MAX = 30_000
 export function storable(failover: FailoverRecord): FailoverRecord {
   const byRisk = failover.groups.toSorted((a, b) => b.resetCount - a.resetCount || b.facts.length - a.facts.length)
   let bytes = 0
-  const groups = byRisk.filter(({ group, reason = '', facts, resets }) => {
-    const own = Buffer.byteLength(group + reason) + 4 * facts.length + 12 * resets.length
+  const groups = byRisk.filter(({ group, reason = '', facts, resets, ahead }) => {
+    const own = Buffer.byteLength(group + reason) + 4 * facts.length + 12 * resets.length + (ahead ? 32 : 0)
     if (bytes + own > GROUP_BYTES_MAX) return false
     bytes += own
     return true
@@ -223,6 +235,10 @@ export const failoverFields = struct({
       estimatedRepeats: optionalLong(),
       resets: array(struct({ partition: int32(), offset: long() })),
       resetCount: int32(),
+      ahead: optional(
+        struct({ partition: int32(), offset: long(), endOffset: long(), partitions: int32(), records: long() }),
+        { tag: 0 },
+      ),
     }),
   ),
   set: optional(

@@ -89,8 +89,8 @@ export class JobRun {
     const isWarned = warnings.some(text => /may be missing/.test(text) && text.includes(this.#group))
     const state = `${this.#group} (${event}) resumes at ${offset} with ${written} outputs: ${warnings.join(' | ')}`
     ok(offset !== undefined && (offset <= written || isWarned), state)
-    // A short rewind limit can pass on a slow machine, and the failover leaves a group of this cluster alone.
-    const isProtected = !hasLimit && event !== 'local-commit' && event !== 'early-member'
+    // A short rewind limit can pass on a slow machine, and the failover leaves a commit of this cluster alone.
+    const isProtected = !hasLimit && event !== 'local-commit'
     if (isProtected) ok(offset <= written && (offset >= covered || event === 'other-paused'), state)
     this.outcome = offset <= written ? 'rewound' : 'warned'
   }

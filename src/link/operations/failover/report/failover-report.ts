@@ -1,4 +1,5 @@
 /** Builds one topic's row of a failover's report. The dry run, the response and the stored report all use it. Pure. */
+import { counted } from '../../../../core/counted.ts'
 import { listed } from '../../../../core/listed.ts'
 import { warningCodes } from '../../../../core/vocabulary/warning-codes.ts'
 import { coded, type Warning } from '../../../../core/vocabulary/warnings.ts'
@@ -54,6 +55,7 @@ function withFindings(facts: FailoverFacts, failover: FailoverRecord, ofStop: re
   const warnings = [
     ...failover.warnings.filter(isLoss),
     ...(recovery ? recoveryWarnings({ record, recovery, groups, isPreview }) : []),
+    ...checkpointWarnings(groups),
     ...(usesCut(set) && failover.set ? outsideWarnings(failover.set, all) : []),
     ...failover.notes,
     ...ofStop,
@@ -96,7 +98,25 @@ function groupRowOf(
     if (!isPreview && record.cutEnding?.reason === undefined)
       return { ...row, repeatedRecords: null, estimatedRepeats: null }
   }
-  return recovery ? { ...row, repeatedRecords, estimatedRepeats } : row
+  const skips = found.ahead && { checkpointSkips: found.ahead.records }
+  return { ...row, ...(recovery && { repeatedRecords, estimatedRepeats }), ...skips }
+}
+
+/** The link cannot tell which groups belong to such jobs, and cannot change a checkpoint. */
+function checkpointWarnings(groups: readonly FailoverGroup[]): Warning[] {
+  const skips = groups.flatMap(({ group, ahead }) => {
+    if (!ahead) return []
+    const { partition, offset, endOffset, partitions, records } = ahead
+    const others = partitions > 1 ? `, and in ${counted(partitions - 1, 'other partition')}` : ''
+    return `${counted(records, 'new record')} for ${JSON.stringify(group)} (offsets ${endOffset} to ${offset - 1} in partition ${partition}${others})`
+  })
+  return coded(
+    'CHECKPOINT_AHEAD',
+    skips.length > 0 &&
+      `A job that restores its own checkpoint, as Flink does, skips up to ${listed(skips)}. ` +
+        "Start it from its group's offsets instead. In Flink, give the Kafka source a new uid and " +
+        'OffsetsInitializer.committedOffsets(), and restore with --allowNonRestoredState.',
+  )
 }
 
 function syncWarnings(

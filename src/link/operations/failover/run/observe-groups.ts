@@ -21,6 +21,7 @@ import {
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { inWaves } from '../../../tasks/group-waves.ts'
 import { type OffsetPreviews, type SyncedOffset, syncedOffsets } from '../../../tasks/groups/choose-point.ts'
+import { hasLastingMembers } from '../../../tasks/groups/commit-over-members.ts'
 import { kindOf } from '../../../tasks/groups/group-kinds.ts'
 import { FOREIGN_STATES } from '../../../tasks/groups/group-sync-states.ts'
 import { placeText } from '../../../tasks/groups/plan-group.ts'
@@ -41,6 +42,8 @@ export interface ObservedTopic {
 /** A group on this cluster. */
 interface LocalGroup {
   readonly hasMembers: boolean
+  /** A stop cannot remove its members, and so cannot set its offsets. */
+  readonly isLocked: boolean
   /** By topic and partition. `isForeign` means that a client has committed the offset. */
   readonly offsets: ReadonlyMap<string, { readonly offset: number; readonly isForeign: boolean }>
 }
@@ -104,11 +107,23 @@ function groupsOf(
   const stored = byGroup(offsets.stored)
   const current = failover.recovery?.setsOffsets ? byGroup(offsets.current) : undefined
   const planned = new Map(failover.groups.map(each => [each.group, clamped(each, stored.get(each.group), ends)]))
+  const latest = byGroup(offsets.current)
   return [...new Set([...planned.keys(), ...(current?.keys() ?? [])])].map(group => ({
     ...topic,
-    planned: planned.get(group) ?? newGroup(group),
+    planned: { ...(planned.get(group) ?? newGroup(group)), ...commitsAhead(latest.get(group) ?? [], ends) },
     offsets: current?.get(group) ?? [],
   }))
+}
+
+/** A job's checkpoint has the offsets that it commits. New records take the offsets between the log end and those. */
+function commitsAhead(offsets: readonly SyncedOffset[], ends: ObservedTopic['ends']): Pick<FailoverGroup, 'ahead'> {
+  const all = offsets.flatMap(({ own: { partition }, latest: { offset, isShare } }) => {
+    const endOffset = ends.get(partition) ?? offset
+    return offset > endOffset && !isShare ? { partition, offset, endOffset } : []
+  })
+  const [first] = all
+  const records = all.reduce((sum, { offset, endOffset }) => sum + offset - endOffset, 0)
+  return first ? { ahead: { ...first, partitions: all.length, records } } : {}
 }
 
 function clamped(
@@ -132,7 +147,7 @@ function mustBeRead({ planned, offsets, failover }: Observed): boolean {
   return offsets.some(({ latest }) => mayBeForeign || (choice?.rewinds && latest.sinceMs >= choice.pointMs))
 }
 
-/** The offsets that the stop should have lowered, but has not: its commit was refused, or the group had members then. */
+/** The offsets that the stop should have lowered, but has not: its commit was refused. */
 async function stuckOffsets(
   { desired, destination }: Context,
   observed: Observed,
@@ -144,7 +159,7 @@ async function stuckOffsets(
   const isSetByCut =
     cut?.phase === 'ended' &&
     cut.groups.some(({ group }) => groupPrefixIn(desired, record.linkId) + group === planned.group)
-  if (!choice?.rewinds || !local || local.hasMembers || isSetByCut) return []
+  if (!choice?.rewinds || !local || local.isLocked || isSetByCut) return []
   const verdicts = await mapAll(offsets, async ({ own }) => {
     const { offset = 0, isForeign } = local.offsets.get(placeText(own)) ?? {}
     const resumesAt = Math.min(offset, ends.get(own.partition) ?? offset)
@@ -163,12 +178,16 @@ function withOutcome(
   const { planned, offsets, failover, ends } = observed
   const { choice, givenUp, stoppedBefore } = failover.recovery ?? {}
   const pointMs = choice?.pointMs ?? 0
-  const wasLeft = FOREIGN_STATES.has(planned.state ?? '')
+  // The members have kept the sync from committing, but do not keep the stop from it.
+  const isInUse = local?.isLocked === false && (local.hasMembers || planned.state === 'IN_USE')
+  const wasLeft = FOREIGN_STATES.has(planned.state ?? '') && !(isInUse && planned.state === 'IN_USE')
   const all = offsets.map(offset => {
     const here = local?.offsets.get(placeText(offset.own))
-    // The stop lowers each offset of an idle group that is still the link's, although others are not.
-    const isForeign = local ? local.hasMembers || here?.isForeign === true || stuck.has(offset) : wasLeft
-    const resumesAt = isForeign ? (here?.offset ?? offset.own.offset) : resumption(offset)
+    // The stop lowers each offset that is still the link's, although others are not.
+    const isForeign = local ? local.isLocked || here?.isForeign === true || stuck.has(offset) : wasLeft
+    const wanted = resumption(offset)
+    const ofLink = isInUse && here ? Math.min(here.offset, wanted ?? here.offset) : wanted
+    const resumesAt = isForeign ? (here?.offset ?? offset.own.offset) : ofLink
     return { ...offset, isForeign, resumesAt, target: rewindTarget(offset.own, pointMs) }
   })
   const foreign = all.filter(({ isForeign }) => isForeign)
@@ -285,7 +304,9 @@ async function readLocalGroups(
         const isForeign = written.get(placeText(here))?.includes(here.offset) === false
         return [placeText(here), { offset: here.offset, isForeign }] as const
       })
-      read.set(group, { hasMembers: found.hasMembers, offsets: new Map(offsets) })
+      const { hasMembers } = found
+      const isLocked = synced[0]?.latest.isShare ? hasMembers : hasLastingMembers(found)
+      read.set(group, { hasMembers, isLocked, offsets: new Map(offsets) })
     })
   if (byGroup.size > 0) await withDeadline(clock, READ_MS, readAll).catch(() => {})
   return read
