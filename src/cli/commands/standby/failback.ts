@@ -245,8 +245,13 @@ export function returnedOf(pair: Pair, halves: readonly Half[], named: string | 
 /** A deleted topic makes no cluster the primary. Its record still outdates an earlier takeover of the other cluster. */
 const isTakenOver = (mirror: MirrorData): boolean => mirror.mirror_status === 'STOPPED' && !mirror.is_topic_deleted
 
+/** Only a change of the link or its permissions ends these causes. */
+const OF_SELECTION = ['GROUPS_NOT_SELECTED', 'GROUPS_UNKNOWN']
+
 const awaitedOf = (causes: readonly Cause[]): Cause | undefined =>
-  causes.find(({ protection, code }) => protection !== 'AT_RISK' || SETTLING.includes(code))
+  causes.find(
+    ({ protection, code }) => (protection !== 'AT_RISK' && !OF_SELECTION.includes(code)) || SETTLING.includes(code),
+  )
 
 /** A denied task does not recover by itself, so the command does not wait for it. */
 export const isComplete = ({ causes }: LinkStatus, sides: readonly Side[]): boolean =>
