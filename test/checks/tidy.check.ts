@@ -67,6 +67,7 @@ const LAYERS: Record<string, readonly string[]> = {
   admin: [
     'core/address-attempt.ts',
     'core/vocabulary/cutover-settings.ts',
+    'core/vocabulary/losses.ts',
     'core/vocabulary/mirror-actions.ts',
     'rest/schemas',
     'rest/text',
