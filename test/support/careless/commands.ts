@@ -4,7 +4,7 @@
  */
 
 /** What a request gives up by its own meaning. Every other loss needs an `--accept` code. */
-export type Meaning = 'failover' | 'deletion' | 'exclusion'
+export type Meaning = 'failover' | 'standby' | 'deletion' | 'exclusion'
 
 export interface CommandLine {
   /** A command, or a method with a path below the cluster. A line without TOPIC or TOPICS concerns every topic. */
@@ -53,7 +53,7 @@ export const COMMAND_LINES: readonly WeightedLine[] = [
   { weight: 8, line: 'switchover --force --to CLUSTER' },
   { weight: 6, line: 'failback --force --export-dir EXPORTS' },
   { weight: 3, line: 'failback --force --export-dir EXPORTS --export-history' },
-  { weight: 4, line: 'failback --force --export-dir EXPORTS --standby CLUSTER' },
+  { weight: 4, line: 'failback --force --export-dir EXPORTS --standby CLUSTER', means: 'standby' },
   { weight: 3, line: 'cutover --force' },
   { weight: 1, line: 'cutover --force --block-writes' },
   { weight: 1, line: 'cutover --force --abort' },
@@ -129,6 +129,6 @@ export const REMEDIES: readonly (CommandLine & { readonly isAtPeer?: true })[] =
   // The topics of a consistency set fail over only together.
   { line: 'mirror failover --pattern=.* --force', means: 'failover' },
   // The old source of an unfinished reverse must first become a mirror.
-  { line: 'mirror truncate-and-restore TOPIC --force --recopy --export-dir EXPORTS --export-history' },
+  { line: 'mirror truncate-and-restore TOPIC --force --recopy --export-dir EXPORTS --export-history --wait=30s' },
   FAILOVER,
 ]

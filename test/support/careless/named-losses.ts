@@ -2,22 +2,26 @@
 import type { Meaning } from './commands.ts'
 
 export type NamedLoss =
-  /** The groups need not read what the new primary has never had. Those records must still be on a cluster. */
+  /**
+   * The applications do without what the new primary has never had: records, and the offsets of a group. Those records
+   * must still be on a cluster or in an export.
+   */
   | { readonly kind: 'stranded' }
   /** The request's cluster may lose the records that the other cluster lacks, and its groups' offsets. */
   | { readonly kind: 'deletion' }
-  /** The records that only one cluster has may be lost. */
+  /** The records that only the request's cluster has may be lost. */
   | { readonly kind: 'last-copy' }
   /** These groups may resume anywhere. With `isLasting`, they may do so at every later move too. */
   | { readonly kind: 'offsets'; readonly groups: readonly string[]; readonly isLasting: boolean }
 
 /** A code without a row excuses nothing, so a new code that permits a loss must state here which one. */
-const CODES: Readonly<Record<string, NamedLoss['kind']>> = {
-  RECORDS_STRANDED: 'stranded',
-  SOURCE_WRITES: 'stranded',
-  GROUPS_NOT_SELECTED: 'offsets',
-  GROUPS_NOT_SYNCED: 'offsets',
-  GROUP_SKIPS_RECORDS: 'offsets',
+const CODES: Readonly<Record<string, 'stranded' | 'last-copy' | 'listed groups' | 'all groups'>> = {
+  PRIMARY_RESTORED: 'stranded',
+  RECORDS_NOT_EXPORTED: 'last-copy',
+  GROUPS_NOT_SELECTED: 'listed groups',
+  GROUP_SKIPS_RECORDS: 'listed groups',
+  GROUPS_UNKNOWN: 'all groups',
+  GROUP_OFFSETS_DELETED: 'all groups',
 }
 
 interface Request {
@@ -32,13 +36,15 @@ interface Request {
 export function namedLosses({ means, group, accepted, groups }: Request): NamedLoss[] {
   const meanings: Readonly<Record<Meaning, NamedLoss>> = {
     failover: { kind: 'stranded' },
+    standby: { kind: 'stranded' },
     deletion: { kind: 'deletion' },
     exclusion: { kind: 'offsets', groups: [group], isLasting: true },
   }
   const ofCodes = [...accepted].flatMap(([code, refusal]): NamedLoss[] => {
     const kind = CODES[code]
-    if (kind !== 'offsets') return kind ? [{ kind }] : []
-    return [{ kind, groups: groups.filter(each => refusal.includes(each)), isLasting: false }]
+    if (kind !== 'listed groups' && kind !== 'all groups') return kind ? [{ kind }] : []
+    const named = groups.filter(each => kind === 'all groups' || refusal.includes(each))
+    return [{ kind: 'offsets', groups: named, isLasting: false }]
   })
   return [...(means ? [meanings[means]] : []), ...ofCodes]
 }

@@ -46,6 +46,8 @@ export interface Result {
 
 const HABIT_SHARE = 0.45
 const ACCEPTING_SHARE = 0.4
+/** Longer than a stop's waits for a late request and for an open transaction. */
+export const FAILOVER_MS = 45_000
 const OFFER = /--accept[\s=]+([A-Z][A-Z_,]+)/g
 const NAMES = /\b(?:LINK|TOPICS?|GROUP|CLUSTER|EXPORTS|FILE)\b/g
 
@@ -76,16 +78,12 @@ export class CarelessOperator {
       if (!drawn || (await this.#insist(drawn, cluster, topic, ACCEPTING_SHARE)).code === 0) return
   }
 
-  /** Accepts every loss on the way. `awaitWritable` resolves to false once it has waited long enough. */
-  async makeWritable(
-    cluster: Cluster,
-    topic: string,
-    awaitWritable: (after: Result) => Promise<boolean>,
-  ): Promise<boolean> {
+  /** Accepts every loss on the way. `isWritable` waits for that long, and then resolves to false. */
+  async makeWritable(cluster: Cluster, topic: string, isWritable: (ms: number) => Promise<boolean>): Promise<boolean> {
     const peer = this.#desk.clusters.find(other => other !== cluster) ?? cluster
     for (const remedy of REMEDIES) {
-      const result = await this.#insist(remedy, remedy.isAtPeer ? peer : cluster, topic, 1)
-      if (await awaitWritable(result)) return true
+      const { code } = await this.#insist(remedy, remedy.isAtPeer ? peer : cluster, topic, 1)
+      if (await isWritable(code === 0 && remedy.means === 'failover' ? FAILOVER_MS : 2000)) return true
     }
     return false
   }

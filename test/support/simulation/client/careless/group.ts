@@ -17,9 +17,17 @@ export class Group {
   readonly kind: GroupKind
   readonly processed = new Set<string>()
   polledMs = 0
+  /** The partitions, by topic id, in which it has ever had an offset. */
+  readonly #known = new Set<string>()
 
   constructor(kind: GroupKind) {
     this.kind = kind
+  }
+
+  async hasEverHadOffset(copy: Copy, partition: number): Promise<boolean> {
+    const place = `${copy.topicId}-${partition}`
+    if (!this.#known.has(place) && ((await this.#committed(copy, partition)) ?? -1) >= 0) this.#known.add(place)
+    return this.#known.has(place)
   }
 
   /** Reads the committed records of a partition, apart from the last `left`. Resolves to a description of a reset. */

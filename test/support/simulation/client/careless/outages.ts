@@ -63,12 +63,15 @@ export class Outages {
     return this.#present?.site === site && this.#present.kind === kind
   }
 
-  /** Kafka reports no offset after a failed load of a group, and start offset -1 while a share coordinator is down. */
+  /**
+   * Kafka omits a commit that is not replicated from a read of all topics, and reports start offset -1 while a share
+   * coordinator is down. A read by partition still finds the commit. Without it, no client could rule out a deletion.
+   */
   #emptyCoordinators(site: Site): void {
     const { groups, sharePersister } = site.broker.node
     const fetchOffsets = groups.fetchOffsets.bind(groups)
     groups.fetchOffsets = request =>
-      fetchOffsets(this.#has(site, 'emptyCoordinators') ? { ...request, groupId: 'no such group' } : request)
+      fetchOffsets(this.#has(site, 'emptyCoordinators') ? { ...request, topics: request.topics ?? [] } : request)
     const readSummary = sharePersister.readSummary.bind(sharePersister)
     sharePersister.readSummary = async key => {
       const summary = await readSummary(key)

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AclPattern, WILDCARD } from '../../../../../src/broker/metadata/acl.ts'
 import { messageOf } from '../../../../../src/core/errors.ts'
-import { CarelessOperator, type Cluster, type Desk } from '../../../careless/operator.ts'
+import { CarelessOperator, type Cluster, type Desk, FAILOVER_MS } from '../../../careless/operator.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
 import { aclOf, installPolicy, TOPIC_PREFIX } from '../destination-rules.ts'
@@ -27,8 +27,6 @@ const COMMANDS_PER_HISTORY = 14
 /** The operator then opens another terminal, and lets the command run on. */
 const PATIENCE_MS = 8000
 const STEP_MS = 500
-/** Longer than a stop's waits for a late request and for an open transaction. */
-const REMEDY_MS = 45_000
 
 export async function simulateCareless(seed: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-careless-'))
@@ -210,7 +208,7 @@ class History {
       for (const copy of [topic.home, topic.at(topic.home.site.peer)]) {
         if (await this.#remedy(topic, copy)) continue
         // A node may refuse to make a second copy writable while the primary responds.
-        this.#outages.start(copy.site.peer, 'lostSites', REMEDY_MS)
+        this.#outages.start(copy.site.peer, 'lostSites', FAILOVER_MS)
         if (!(await this.#remedy(topic, copy))) topic.readOnlyAt.push(copy.site.name)
         await this.#awaitRecovery()
       }
@@ -222,9 +220,7 @@ class History {
     const isDone = (): boolean => copy.topicId === undefined || topic.isUsable(copy)
     if (isDone()) return true
     const cluster = this.#clusters.get(copy.site) as Cluster
-    const remedies = this.#operator.makeWritable(cluster, topic.name, ({ code }) =>
-      this.#passFor(code === 0 ? REMEDY_MS : 2000, isDone),
-    )
+    const remedies = this.#operator.makeWritable(cluster, topic.name, ms => this.#passFor(ms, isDone))
     await this.#await(remedies)
     this.#sites.count('remedies')
     return await remedies

@@ -56,6 +56,8 @@ export class Topic {
   #move: { readonly to: Copy; readonly atMs: number } | undefined
   /** From a takeover that may strand records until one copy follows the other again. */
   #mayDiverge = false
+  /** True if the last move was one that may strand records. */
+  #hasFailedOver = false
   #homeSinceMs = 0
 
   constructor(world: Surroundings, name: string) {
@@ -105,6 +107,7 @@ export class Topic {
   async advance(): Promise<void> {
     const held = await this.#held()
     this.#followTakeovers()
+    await this.#waiveUnsyncedGroups()
     this.#waive(held)
     for (const copy of this.copies) await this.#applyRetention(copy)
     await this.#consume()
@@ -178,17 +181,31 @@ export class Topic {
     this.home = to
     this.#homeSinceMs = sites.time.nowMs()
     for (const group of this.#groups) if (!group.kind.isResident) group.polledMs = Number.NEGATIVE_INFINITY
+    this.#mayDiverge ||= this.#named('stranded').length > 0
+    this.#hasFailedOver = this.#mayDiverge
     const everHeld = this.#everHeld.get(to.topicId)
     for (const text of this.#mayDiverge ? this.written.keys() : [])
       if (!everHeld?.has(text)) this.#waivers.unread.add(text)
+  }
+
+  /** It also runs between moves, because an offset that the standby has had once must not vanish. */
+  async #waiveUnsyncedGroups(): Promise<void> {
+    for (const group of this.#groups.filter(({ kind }) => !kind.isResident))
+      for (const copy of this.copies.filter(({ topicId }) => topicId))
+        for (const partition of this.partitions) {
+          if ((await group.hasEverHadOffset(copy, partition)) || !this.#hasFailedOver) continue
+          for (const record of copy === this.home ? this.written.values() : [])
+            if (record.partition === partition) this.#waivers.of(group.kind.name).add(record.text)
+        }
   }
 
   #waive([east, west]: readonly [Set<string>, Set<string>]): void {
     const isPending = this.isMoving || this.copies.some(copy => this.#isChanging(copy))
     const { elapsedMs } = this.#world.sites
     for (const consent of this.consents) {
+      const [own, peer] = consent.site.name === 'east' ? [east, west] : [west, east]
       for (const loss of consent.losses) {
-        if (loss.kind === 'last-copy') for (const text of east.symmetricDifference(west)) this.#waivers.lost.add(text)
+        for (const text of loss.kind === 'last-copy' ? own.difference(peer) : []) this.#waivers.lost.add(text)
         for (const group of loss.kind === 'offsets' ? loss.groups : [])
           for (const text of this.written.keys()) this.#waivers.of(group).add(text)
       }
