@@ -16,6 +16,9 @@ const TRAITS = {
   westRetainsLess: 0.2,
   /** The topics' `retention.ms` is shorter than a long outage. */
   shortRetention: 0.25,
+  /** East has three brokers, and the topics have three replicas there. */
+  replicatedTopics: 0.25,
+  westHasOneBroker: 0.3,
   purgedHistory: 0.3,
   standbyFromLatest: 0.3,
   /** The link's `--groups` lacks a group that reads the topics. */

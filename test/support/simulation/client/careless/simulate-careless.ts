@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AclPattern, WILDCARD } from '../../../../../src/broker/metadata/acl.ts'
 import { messageOf } from '../../../../../src/core/errors.ts'
+import type { Uuid } from '../../../../../src/core/uuid.ts'
 import { CarelessOperator, type Cluster, type Desk, FAILOVER_MS } from '../../../careless/operator.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
@@ -20,6 +21,7 @@ import { type Site, Sites } from '../failback/sites.ts'
 import type { GroupKind } from './group.ts'
 import { Outages } from './outages.ts'
 import { CarelessPlan } from './plan.ts'
+import { imitateReplicas } from './replicas.ts'
 import { Terminals, urlOf } from './terminals.ts'
 import { type Consent, Topic } from './topic.ts'
 
@@ -71,6 +73,8 @@ class History {
   readonly #clusters: ReadonlyMap<Site, Cluster>
   readonly #operator: CarelessOperator
   readonly #running = new Set<Promise<void>>()
+  /** The replication factors at the sites that have several brokers. */
+  readonly #factors = new Map<Site, ReadonlyMap<Uuid, number>>()
   /** Where and when each topic's producer has last written. */
   readonly #lastWrites = new Map<Topic, { readonly site: Site; readonly atMs: number }>()
 
@@ -105,6 +109,7 @@ class History {
       await this.#startLink()
       await this.#actCarelessly()
       await this.#makeWritable()
+      await this.#loseDisks()
     } finally {
       // A command that is left behind could have a file open.
       const { trace } = this.#sites
@@ -139,6 +144,8 @@ class History {
     const { hasAuthorizer, allowIfNoAcl } = sites.plan.brokerOf(site.name)
     const ofGroups = { ...aclOf('lockstep', 'ALLOW', ['READ', 'GROUP', WILDCARD]), patternType: AclPattern.LITERAL }
     if (hasAuthorizer && !allowIfNoAcl) await controller.acls.createAcls([ofGroups])
+    if (sites.plan.is('replicatedTopics') && !(site === sites.west && sites.plan.is('westHasOneBroker')))
+      this.#factors.set(site, imitateReplicas(site.broker.node))
     const onImage = (): void => {
       for (const topic of this.#topics) topic.at(site).topicId = controller.image.topicIds.get(topic.name)
     }
@@ -214,6 +221,15 @@ class History {
       }
     await this.#pass(10_000, () => this.#topics.every(({ isMoving }) => !isMoving))
     await this.#pass(9000)
+  }
+
+  async #loseDisks(): Promise<void> {
+    for (const [site, factors] of this.#factors)
+      for (const topic of this.#topics) {
+        const copy = topic.at(site)
+        if (copy.topicId && !factors.has(copy.topicId)) await this.#sites.turns.run(() => topic.loseDisk(copy))
+        this.#sites.count('lost disks')
+      }
   }
 
   async #remedy(topic: Topic, copy: Copy): Promise<boolean> {

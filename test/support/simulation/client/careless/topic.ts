@@ -14,6 +14,7 @@ import { DAY_MS, textOf } from '../source.ts'
 import { Group, type GroupKind } from './group.ts'
 import type { Outages } from './outages.ts'
 import { type CarelessPlan, SHORT_RETENTION_MS } from './plan.ts'
+import { BROKERS } from './replicas.ts'
 
 export interface Surroundings {
   readonly sites: Sites<CarelessPlan>
@@ -88,7 +89,10 @@ export class Topic {
     const { plan } = this.#world.sites
     const isInherited = plan.is('westRetainsLess') && !plan.is('shortRetention')
     const configs = isInherited ? {} : { 'retention.ms': String(this.#retentionMs) }
-    await this.home.site.broker.node.createTopic(this.name, { partitions: this.partitions.length, configs })
+    const topic = { name: this.name, partitions: this.partitions.length, assignments: new Map() }
+    const replicationFactor = plan.is('replicatedTopics') ? BROKERS : 1
+    const created = [{ ...topic, replicationFactor, configs: new Map(Object.entries(configs)) }]
+    await this.home.site.broker.node.controller.createTopics(created, { validateOnly: false })
   }
 
   /** The groups begin at the log start offset. With `purged`, an application has deleted the records so far. */
@@ -126,6 +130,12 @@ export class Topic {
     this.#mayDiverge = true
     for (const { kind } of this.#groups)
       if (kind.isResident && copy === this.copies[0]) this.#excuseForGood(copy.site, kind.name)
+  }
+
+  /** Ends the history: one broker of this copy's cluster has lost its disk, and with it the only replica. */
+  async loseDisk(copy: Copy): Promise<void> {
+    this.#world.sites.note(`a lost disk has the only replica of ${copy}`)
+    await this.#judge(copy)
   }
 
   #excuseForGood(site: Site, group: string): void {
@@ -268,11 +278,11 @@ export class Topic {
     }
   }
 
-  async #judge(): Promise<void> {
+  async #judge(lost?: Copy): Promise<void> {
     const { sites, exportDirectory } = this.#world
-    const [east, west] = await this.#held()
+    const held = (await this.#held()).filter((_, index) => this.copies[index] !== lost)
     const isKept = (text: string): boolean => {
-      if (east.has(text) || west.has(text) || this.#exported.has(text)) return true
+      if (held.some(texts => texts.has(text)) || this.#exported.has(text)) return true
       for (const record of exportedRecords(exportDirectory, this.name)) this.#exported.add(textOf(record))
       if (this.#exported.has(text)) sites.count('records that only an export has')
       return this.#exported.has(text)
