@@ -200,7 +200,7 @@ const rows = {
   RECORDS_DELETED: {
     scope: 'topic',
     drill: 'WARNING',
-    meaning: "A change of a mirror's retention deletes records, or its effect is unknown.",
+    meaning: "A change of a mirror's retention, by an update or a switch, deletes records, or its effect is unknown.",
   },
   TRUNCATION: {
     scope: 'topic',

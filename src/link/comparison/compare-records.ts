@@ -33,9 +33,11 @@ interface MissingRange {
 /** The node that applies a mirror's own retention has its own clock. */
 const CLOCK_SKEW_MS = 60_000
 
-export const MISSING_RECORDS_REMEDY: string =
-  'Delete the mirror and create it again. If the records are not needed, run "lockstep mirror resume" with ' +
-  '--accept-missing-records (accept_missing_records)'
+const KEEP_HISTORY = 'Do not delete the mirror, because it may have the only copy of its oldest records'
+
+export const missingRecordsRemedy = ({ historyEnds }: MirrorRecord): string =>
+  (historyEnds ? `${KEEP_HISTORY}. If the missing` : 'Delete the mirror and create it again. If the') +
+  ' records are not needed, run "lockstep mirror resume" with --accept-missing-records (accept_missing_records)'
 
 /**
  * Rejects if a cluster cannot be read. With the `explainedStarts` of an earlier result, it sends the source no request
@@ -66,7 +68,10 @@ export async function compareRecords(
   if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId)) return { conditions: [], explainedStarts }
   const lacking = new Set(missing.map(({ partition }) => partition))
   return {
-    conditions: [...missingRecords(missing, retention), ...extraPartitions(partitions, topic.partitions.length)],
+    conditions: [
+      ...missingRecords(record, missing, retention),
+      ...extraPartitions(record, partitions, topic.partitions.length),
+    ],
     explainedStarts: starts.map((start, partition) => (lacking.has(partition) ? 0 : start)),
   }
 }
@@ -96,7 +101,11 @@ async function missingRanges(
   return found.flat()
 }
 
-function missingRecords(missing: readonly MissingRange[], retention: OwnRetention | undefined): Condition[] {
+function missingRecords(
+  record: MirrorRecord,
+  missing: readonly MissingRange[],
+  retention: OwnRetention | undefined,
+): Condition[] {
   const [first] = missing
   if (!first) return []
   const partitions = missing.map(({ partition }) => partition)
@@ -104,19 +113,20 @@ function missingRecords(missing: readonly MissingRange[], retention: OwnRetentio
     `partition ${first.partition} starts at offset ${first.logStartOffset}, ` +
     `but the source has records from offset ${first.offset} on`
   if (!retention) {
-    const message = `${fact}. They were deleted at the destination, such as by DeleteRecords. ${MISSING_RECORDS_REMEDY}`
+    const message = `${fact}. They were deleted at the destination, such as by DeleteRecords. ${missingRecordsRemedy(record)}`
     return [{ code: 'RECORDS_MISSING', message, partitions }]
   }
   const message =
     `${fact} that are within the mirror's retention.ms${retention.retentionBytes < 0 ? '' : ' and retention.bytes'}. Either that retention was shorter before, or they were ` +
-    `deleted at the destination. ${MISSING_RECORDS_REMEDY}`
+    `deleted at the destination. ${missingRecordsRemedy(record)}`
   return [{ code: 'RECORDS_DELETED_EARLY', message, partitions }]
 }
 
-function extraPartitions(here: number, atSource: number): Condition[] {
+function extraPartitions({ historyEnds }: MirrorRecord, here: number, atSource: number): Condition[] {
   if (here <= atSource) return []
+  const remedy = historyEnds ? `${KEEP_HISTORY}. Grow` : 'Delete the mirror and create it again, or grow'
   const message =
     `the mirror has ${here} partitions, but the source topic has ${atSource}, so producers would send keys to other ` +
-    `partitions after a switch. Delete the mirror and create it again, or grow the source topic to ${here} partitions`
+    `partitions after a switch. ${remedy} the source topic to ${here} partitions`
   return [{ code: 'PARTITIONS_ADDED', message }]
 }

@@ -1,6 +1,7 @@
 /** Which topics may be mirrored, under which names, which of their configs a link owns, and how it names groups. */
 import { CANARY_PREFIX } from '../../core/vocabulary/canary-names.ts'
 import { isMskConnectOffsets } from '../../core/vocabulary/connect-topics.ts'
+import { RETENTION_KEYS } from '../../core/vocabulary/retention-limits.ts'
 import { topicNameProblem } from './config-values.ts'
 import { LinkConfigs } from './link-configs.ts'
 import { groupFiltersOf, isSelected, isSelectedFor, type NameFilter } from './name-filters.ts'
@@ -28,6 +29,10 @@ export function copiedTopicConfigsOf(overrides: LinkConfigs['overrides']): Reado
   copiedByOverrides.set(overrides, keys)
   return keys
 }
+
+/** True if a link with these configs neither copies the source's retention, nor deletes what the source has deleted. */
+export const syncsNoRetention = (overrides: LinkConfigs['overrides']): boolean =>
+  RETENTION_KEYS.every(key => !copiedTopicConfigsOf(overrides).has(key))
 
 const internalTopics: ReadonlySet<string> = new Set([
   '__consumer_offsets',

@@ -27,7 +27,8 @@ const errors = {
   authorization: 'AUTHORIZATION_ERROR',
 } as const satisfies Record<TransientTopicError['kind'], MirrorTopicError>
 
-const KEEP_DATA = "fail over to keep the mirror's data, or delete the mirror"
+const KEEP_DATA =
+  "fail over to keep the mirror's data, which may be the only copy. Only if you do not need it, delete the mirror"
 
 /** A broker with outdated metadata can cause any of these errors for a moment. */
 const remedies: Readonly<Record<TransientTopicError['kind'], string>> = {

@@ -2,7 +2,7 @@
  * The standby began at `latest`, so only the old primary has the topic's first records. As a mirror, it once took the
  * new primary's log start offset for a deletion, and deleted them.
  */
-import { deepEqual, equal, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
@@ -12,6 +12,7 @@ import { historyEndOf } from '../tasks/reversal/kept-history.ts'
 const MODES = ['standalone', 'joined', 'client'] as const
 type Mode = (typeof MODES)[number]
 const HOUR_MS = 3_600_000
+const UNSYNCED = { 'topic.config.sync.include': 'segment.ms' }
 
 function setMode({ cluster }: PeerCluster, mode: Mode): void {
   if (mode !== 'standalone') cluster.fence.override(new Map([['retention.ms', '-1']]))
@@ -110,6 +111,18 @@ test('a restore follows a purge that the new primary has had since the failover'
   deepEqual(startsAt(east), [0, 8])
 })
 
+test('no remedy advises the deletion of a mirror that has history', async t => {
+  const fixture = await begunAtLatest(t, 'standalone')
+  const { east, west } = fixture
+  await act(fixture, west, 'reverse-and-start-mirror')
+  purge(east, 0, 13)
+  east.cluster.growTopic(topicAt(east).topicId, 3)
+  await fixture.pass(12_000, 1000)
+  const { reasons } = east.engine.describeMirror('twin', 'orders').health
+  deepEqual(reasons.map(({ code }) => code).sort(), ['PARTITIONS_ADDED', 'RECORDS_DELETED_EARLY'])
+  for (const { message } of reasons) match(message, /Do not delete the mirror, because it may have the only copy/)
+})
+
 test('retention does not apply to the history of a compacted topic', async t => {
   const fixture = await begunAtLatest(t, 'standalone')
   const { east, west } = fixture
@@ -117,6 +130,57 @@ test('retention does not apply to the history of a compacted topic', async t => 
   await act(fixture, west, 'reverse-and-start-mirror')
   deepEqual([startsAt(east), east.engine.fences.retentionOf(topicAt(east).topicId, 0)], [[0, 0], undefined])
 })
+
+/** The west has its own retention of a minute, which has deleted its first records. */
+async function keptShorter(t: TestContext, eastHalf: Record<string, string> = {}): Promise<PeerFixture> {
+  const fixture = new PeerFixture()
+  t.after(() => fixture.stop())
+  const { east, west } = fixture
+  for (const side of [east, west]) await side.start()
+  await west.link('twin', UNSYNCED)
+  await fixture.pass(200)
+  await east.link('twin', eastHalf)
+  east.cluster.addTopic('orders', 2)
+  write(fixture, east, [10, 7])
+  write(fixture, east, [3, 4])
+  const configs = new Map([['retention.ms', '60000']])
+  await west.engine.createMirror('twin', { ...mirrorRequest('orders'), configs })
+  await fixture.pass(1000)
+  purge(west, 1, 7)
+  await fixture.pass(70_000, 10_000)
+  return fixture
+}
+
+const SHORTENING = {
+  reverse: async ({ west }: PeerFixture) => [west, 'reverse-and-start-mirror'] as const,
+  async restore(fixture: PeerFixture) {
+    await act(fixture, fixture.west, 'failover')
+    return [fixture.east, 'truncate-and-restore'] as const
+  },
+}
+
+for (const [name, prepare] of Object.entries(SHORTENING)) {
+  test(`a ${name} must name the loss if the old primary would get the standby's shorter retention`, async t => {
+    const fixture = await keptShorter(t)
+    const [side, action] = await prepare(fixture)
+    for (const validateOnly of [true, false]) {
+      const row = await responded(fixture, runAction(side, action, { validateOnly }))
+      match(row?.errorMessage ?? '', /retention\.ms=60000 instead of 604800000.*--accept RECORDS_DELETED/)
+    }
+    const together = action !== 'truncate-and-restore'
+    const row = await responded(fixture, runAction(side, action, { accept: ['RECORDS_DELETED'], together }))
+    equal(row?.errorMessage, null)
+  })
+
+  test(`a ${name} keeps the longer retention of an old primary whose link does not sync it`, async t => {
+    const fixture = await keptShorter(t, UNSYNCED)
+    const [side, action] = await prepare(fixture)
+    await act(fixture, side, action)
+    purge(fixture.west, 0, 10)
+    await fixture.pass(2000)
+    deepEqual([fixture.east.status('orders'), startsAt(fixture.east)], ['ACTIVE', [0, 0]])
+  })
+}
 
 test('without a log start offset in the stop point, all that the source lacks is history', () => {
   equal(historyEndOf({ logStartOffset: 2, sourceStart: 9, point: { ofSource: false }, knownEnd: 5 }), 9)

@@ -175,7 +175,7 @@ test('a recreated source topic stops at once and fails after the retry timeout, 
   equal(view.error, 'SOURCE_TOPIC_ID_CHANGED')
   equal(
     view.health.reasons[0]?.message,
-    `${view.reason}. Fail over to keep the mirror's data, or delete the mirror and create it again`,
+    `${view.reason}. Fail over to keep the mirror's data, which may be the only copy. Only if you do not need it, delete the mirror and create it again`,
   )
   deepEqual(fixture.source.fetched, [])
   await fixture.engine.stop()

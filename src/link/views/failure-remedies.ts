@@ -6,10 +6,10 @@ interface Failure {
   readonly remedy: string
 }
 
-const keepOrRecreate = "Fail over to keep the mirror's data, or delete the mirror and create it again"
-const compareLogs =
-  'Compare both logs with kafka-dump-log.sh. ' +
-  "Then fail over to keep the mirror's data, or delete the mirror and create it again"
+const keepOrDelete =
+  "Fail over to keep the mirror's data, which may be the only copy. Only if you do not need it, delete the mirror"
+const keepOrRecreate = `${keepOrDelete} and create it again`
+const compareLogs = `Compare both logs with kafka-dump-log.sh. ${keepOrRecreate}`
 
 /** ILLEGAL_STATE and FOREIGN_WRITE have no row, because their reasons name their own remedy. */
 export const failureRemedies: Readonly<Record<string, Failure>> = {
@@ -27,8 +27,7 @@ export const failureRemedies: Readonly<Record<string, Failure>> = {
   },
   SOURCE_TOPIC_MAY_BE_DELETED: {
     cause: 'The source topic was missing for `cluster.link.retry.timeout.ms`.',
-    remedy:
-      "Fail over to keep the mirror's data, or delete the mirror. If the source topic still exists, resume the mirror",
+    remedy: `${keepOrDelete}. If the source topic still exists, resume the mirror`,
   },
   SOURCE_PARTITIONS_DECREASED: {
     cause: 'A source partition was missing for `cluster.link.retry.timeout.ms`.',

@@ -58,13 +58,13 @@ export async function alterMirrors(
   const topics = isByPattern && work.reverses ? withoutReversed(context, link, selected) : selected
   const blocker = work.reverses ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
   const guardSelection = selectionGuard(context, link.linkId, request)
-  const unit = unitOf(context, link, work, { topics, together: request.together === true, guardSelection })
+  const unit = unitOf(context, link, work, { topics, together: request.together === true, guardSelection, request })
   const ofSets = work.movesClients ? splitSetWarnings(context.desired, link.linkId, topics) : []
   const setUnits = new Map<string, Unit>()
   for (const members of work.movesClients && !request.together
     ? unitsOfSets(context.desired, link.linkId, topics)
     : []) {
-    const ofSet = unitOf(context, link, work, { topics: members, together: true, guardSelection })
+    const ofSet = unitOf(context, link, work, { topics: members, together: true, guardSelection, request })
     for (const topic of members) setUnits.set(topic, ofSet)
   }
   const timeoutMs = COMPARISON_MS[request.validateOnly ? 'preview' : 'run']
@@ -118,17 +118,20 @@ interface Unit {
   readonly fits: Promise<void> | undefined
 }
 
+interface UnitSubject {
+  readonly topics: readonly string[]
+  readonly together: boolean
+  readonly guardSelection: SelectionGuard
+  readonly request: AlterMirrorsRequest
+}
+
 function unitOf(
   context: OperationContext,
   { linkId }: LinkRecord,
   work: ActionWork,
-  {
-    topics,
-    together,
-    guardSelection,
-  }: { readonly topics: readonly string[]; readonly together: boolean; readonly guardSelection: SelectionGuard },
+  { topics, together, guardSelection, request }: UnitSubject,
 ): Unit {
-  const fits = together ? work.assertAll?.(context, linkId, topics) : undefined
+  const fits = together ? work.assertAll?.(context, linkId, topics, request) : undefined
   // Each row reports this rejection.
   fits?.catch(() => {})
   const joinUnit = unitJoiner(context, linkId, together ? topics : [])
@@ -171,6 +174,7 @@ interface ActionWork {
     context: OperationContext,
     linkId: LinkRecord['linkId'],
     topics: readonly string[],
+    request: AlterMirrorsRequest,
   ) => Promise<void>
 }
 

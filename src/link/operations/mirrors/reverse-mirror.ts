@@ -6,8 +6,10 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Phases } from '../../../core/async/phases.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { coded } from '../../../core/vocabulary/warnings.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
@@ -25,6 +27,7 @@ import { type MirrorRecord, newReversal } from '../../state/records/mirror-recor
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import { checkMirror } from '../../tasks/promotion/mirror-check.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
+import { shorterRetention } from '../../tasks/reversal/shorter-retention.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import type { GroupGuard } from './group-report.ts'
@@ -43,7 +46,7 @@ type Context = Pick<
   | 'runtime'
 >
 
-export interface ReverseOptions {
+export interface ReverseOptions extends Acceptance {
   /** The old source ends as PAUSED. */
   readonly paused: boolean
   readonly phases: Phases
@@ -62,9 +65,9 @@ interface Reversible {
 export async function reverseMirror(
   context: Context,
   id: MirrorId,
-  { paused, phases, joinUnit, guardGroups, blocker }: ReverseOptions,
+  { paused, phases, joinUnit, guardGroups, blocker, accept }: ReverseOptions,
 ): Promise<ActionResult> {
-  const { record, result } = await phases.run(phase => assertReversible(context, id).finally(phase.barrier))
+  const { record, result } = await phases.run(phase => assertReversible(context, id, { accept }).finally(phase.barrier))
   if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
   const togetherOf = await joinUnit()
@@ -86,9 +89,9 @@ export async function reverseMirror(
 export async function previewReverse(
   context: Context,
   id: MirrorId,
-  { guardGroups, blocker }: Pick<ReverseOptions, 'guardGroups' | 'blocker'>,
+  { guardGroups, blocker, accept }: Pick<ReverseOptions, 'guardGroups' | 'blocker' | 'accept'>,
 ): Promise<ActionResult> {
-  const { record, result } = await assertReversible(context, id)
+  const { record, result } = await assertReversible(context, id, { accept })
   if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
   return await withRetentionAtRisk(context, record, result, { holds: false })
@@ -102,6 +105,7 @@ export async function assertAllReversible(
   context: Context,
   linkId: MirrorId['linkId'],
   together: readonly string[],
+  request: Acceptance,
 ): Promise<void> {
   const unitId = unitIdOf(together)
   const isAccepted = (name: string) => {
@@ -110,7 +114,7 @@ export async function assertAllReversible(
   }
   const ids = together.filter(name => !isAccepted(name)).map(mirrorTopic => ({ linkId, mirrorTopic }))
   for (const id of ids) assertTransition(context, id, 'reverse')
-  await mapAll(ids, id => assertReversible(context, id, emptyResult))
+  await mapAll(ids, id => assertReversible(context, id, request, emptyResult))
 }
 
 const emptyResult = async (): Promise<ActionResult> => ({ partitions: [], openTransactions: 0 })
@@ -118,6 +122,7 @@ const emptyResult = async (): Promise<ActionResult> => ({ partitions: [], openTr
 async function assertReversible(
   context: Context,
   id: MirrorId,
+  request: Acceptance,
   check: typeof previewOf = previewOf,
 ): Promise<Reversible> {
   const record = assertTransition(context, id, 'reverse')
@@ -150,11 +155,12 @@ async function assertReversible(
     const peer = peerOf(await status.newest(), link, destination.clusterId)
     if (peer.kind === 'problem') throw refuse(peer.message)
     if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)
-    const [difference] = await Promise.all([
+    const [difference, sourceConfigs] = await Promise.all([
       runtime.comparison.blocker({ source, configs: runtime.configs }, record),
       assertSourceTakesPart(record, { source, contents: peer.contents, link, refuse }),
     ])
     if (difference !== undefined) throw refuse(difference)
+    if (!peer.link.keepsRetention) assertAccepted(request, retentionLoss(context, record, sourceConfigs))
     const result = await check(context, record, source)
     return {
       record,
@@ -163,6 +169,16 @@ async function assertReversible(
         warnings: [...coded('REVERSE', ...peerWarnings(peer.contents, link)), ...(result.warnings ?? [])],
       },
     }
+  })
+}
+
+/** A stop raises every limit that the operator has not set, so only the mirror's own limits count. */
+function retentionLoss({ topicConfigs }: Context, record: MirrorRecord, sourceConfigs: SourceConfigs): Warning[] {
+  const counted = ['cleanup.policy', ...topicConfigs.ownRetentionOf(record)]
+  return shorterRetention({
+    topic: record.mirrorTopic,
+    oldPrimary: key => sourceConfigs?.get(key)?.value,
+    newPrimary: key => (counted.includes(key) ? topicConfigs.of(record.topicId, key)?.value : undefined),
   })
 }
 
@@ -186,10 +202,12 @@ interface OtherSide {
   readonly refuse: (reason: string) => Error
 }
 
+type SourceConfigs = ReadonlyMap<string, { readonly value: string | null }> | undefined
+
 async function assertSourceTakesPart(
   record: MirrorRecord,
   { source, contents, link, refuse }: OtherSide,
-): Promise<void> {
+): Promise<SourceConfigs> {
   const { sourceTopic, sourceTopicId } = record
   const { takesReverses, reverseBlocker } = contents.cluster ?? {}
   if (reverseBlocker !== undefined) throw refuse(`on the remote cluster, ${reverseBlocker}`)
@@ -203,6 +221,7 @@ async function assertSourceTakesPart(
   const configs = (await source.describeTopicConfigs([sourceTopic])).get(sourceTopic)
   if (configs?.get('unclean.leader.election.enable')?.value === 'true')
     throw refuse('unclean.leader.election.enable is true on the remote cluster')
+  return configs
 }
 
 async function previewOf(context: Context, record: MirrorRecord, source: SourceCluster): Promise<ActionResult> {

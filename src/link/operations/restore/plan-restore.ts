@@ -65,6 +65,8 @@ export interface RestorePlan {
   readonly replacesDeny: boolean
   /** This cluster is the topic's primary, unless its failover was only a test. */
   readonly tookOverLast: boolean
+  /** The remote topic lacked the first records of this one when it stopped mirroring. */
+  readonly hasHistory: boolean
   readonly warnings: readonly Warning[]
 }
 
@@ -174,6 +176,9 @@ export async function planRestore(
       chain,
       replacesDeny,
       tookOverLast: limits.tookOverLast,
+      hasHistory: partitions.some(
+        ({ partition, logStartOffset }) => logStartOffset < (limits.peerPoints.get(partition)?.logStartOffset ?? 0),
+      ),
       partitions,
       truncations: partitions.map(({ truncation }) => truncation),
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],

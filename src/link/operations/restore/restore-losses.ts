@@ -2,7 +2,10 @@
 
 import { messageOf } from '../../../core/errors.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
+import { syncsNoRetention } from '../../config/topic-rules.ts'
+import { type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
+import type { LinkRecord } from '../../state/records/link-record.ts'
+import { shorterRetention } from '../../tasks/reversal/shorter-retention.ts'
 import type { RestorePlan } from './plan-restore.ts'
 
 export const primaryLoss = ({ topic, tookOverLast }: RestorePlan): Warning[] =>
@@ -13,6 +16,22 @@ export const primaryLoss = ({ topic, tookOverLast }: RestorePlan): Warning[] =>
         'producers, and remove the records that they have written since. Restore the other cluster instead, or run ' +
         '"lockstep failback".',
   )
+
+/** Empty for a recopy, which exports the history. Throws SOURCE_NOT_AVAILABLE. */
+export async function retentionLoss(
+  context: Pick<OperationContext, 'desired' | 'topicConfigs' | 'runtime'>,
+  link: LinkRecord,
+  { topic: { name, topicId }, recopy, hasHistory }: RestorePlan,
+): Promise<Warning[]> {
+  if (recopy || !hasHistory || syncsNoRetention(link.configs)) return []
+  const { source } = requireRunning(context, link.linkId)
+  const remote = await querySource(link.name, source, () => source.describeTopicConfigs([name]))
+  return shorterRetention({
+    topic: name,
+    oldPrimary: key => context.topicConfigs.of(topicId, key)?.value,
+    newPrimary: key => remote.get(name)?.get(key)?.value,
+  })
+}
 
 /** Empty if the plan truncates nothing, or this node can export the records first. */
 export async function exportLoss(

@@ -29,7 +29,7 @@ import { assertNoTransactions } from './open-transactions.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
 import { markAsWriteBlock } from './replace-write-block.ts'
-import { exportLoss, primaryLoss } from './restore-losses.ts'
+import { exportLoss, primaryLoss, retentionLoss } from './restore-losses.ts'
 
 type Context = RestoreContext & Pick<OperationContext, 'operations' | 'chains' | 'reconcile'>
 
@@ -106,7 +106,7 @@ async function prepare(
   assertRestorable(context, id)
   const plan = await planRestore(context, link, { name: id.mirrorTopic, phase, mayRecopy })
   const unexported = await exportLoss(context, plan)
-  assertAccepted(options, [...primaryLoss(plan), ...unexported])
+  assertAccepted(options, [...primaryLoss(plan), ...unexported, ...(await retentionLoss(context, link, plan))])
   if (!mayRecopy && !plan.recopy)
     await assertNoTransactions(context, plan.topic).catch(error => {
       if (error instanceof OperationalError) throw error

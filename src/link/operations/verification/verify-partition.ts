@@ -1,7 +1,7 @@
 /** Verifies one partition of a mirror: compares the range that both logs have, and reports the ranges it could not. */
 
 import { messageOf } from '../../../core/errors.ts'
-import { MISSING_RECORDS_REMEDY } from '../../comparison/compare-records.ts'
+import { missingRecordsRemedy } from '../../comparison/compare-records.ts'
 import type { OwnRetention } from '../../comparison/expected-records.ts'
 import { mayHaveReached } from '../../comparison/size-retention.ts'
 import { firstSourceRecord } from '../../comparison/source-record.ts'
@@ -155,7 +155,7 @@ class PartitionVerification {
     if (offset === undefined) return undefined
     return {
       offset,
-      message: `the source has this record, but the mirror starts at offset ${mirror.from}. ${MISSING_RECORDS_REMEDY}`,
+      message: `the source has this record, but the mirror starts at offset ${mirror.from}. ${missingRecordsRemedy(record)}`,
     }
   }
 

@@ -34,6 +34,7 @@ const link = record({
   topicFilters: fc.option(fc.string(), { nil: undefined }),
   aclFilters: fc.option(fc.string(), { nil: undefined }),
   isPaused: fc.boolean(),
+  keepsRetention: fc.boolean(),
   problem: fc.option(fc.string(), { nil: undefined }),
 })
 const mirror = record({

@@ -61,6 +61,7 @@ const linkTable = message({
     problem: optionalString({ tag: 2 }),
     topicFilters: optionalString({ tag: 3 }),
     aclFilters: optionalString({ tag: 4 }),
+    keepsRetention: bool({ tag: 5 }),
   },
 })
 

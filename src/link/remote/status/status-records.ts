@@ -27,6 +27,8 @@ export interface LinkStatus {
   readonly topicFilters?: string | undefined
   /** The `acl.filters` of a bidirectional link that syncs ACLs. */
   readonly aclFilters?: string | undefined
+  /** The link syncs neither `retention.ms` nor `retention.bytes`. Releases before 0.7.0 do not publish it. */
+  readonly keepsRetention?: boolean
   /** `cluster.link.paused`. */
   readonly isPaused: boolean
   /** The error of the link's PeerCheck task. Undefined if there is none, or if it is not published. */

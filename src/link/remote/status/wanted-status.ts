@@ -2,6 +2,7 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { TaskName } from '../../api/task-rows.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
+import { syncsNoRetention } from '../../config/topic-rules.ts'
 import type { Destination, StateRecord } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
@@ -212,5 +213,6 @@ function linkStatus(link: LinkRecord, problem: string | undefined): LinkStatus {
   const { linkId, name, mode, remoteClusterId, createdTimeMs, configs } = link
   const isPaused = new LinkConfigs(configs).must('cluster.link.paused')
   const filters = { groupFilters: syncedGroups(link), topicFilters: selectedTopics(link), aclFilters: syncedAcls(link) }
-  return { linkId, name, mode, remoteClusterId, createdTimeMs, ...filters, isPaused, problem }
+  const keepsRetention = syncsNoRetention(configs)
+  return { linkId, name, mode, remoteClusterId, createdTimeMs, ...filters, keepsRetention, isPaused, problem }
 }
