@@ -180,8 +180,16 @@ interface ActionWork {
 
 const actions: Record<Action, ActionWork> = {
   promote: {
-    run: promoteMirror,
-    preview: previewPromote,
+    run: (context, id, plan) => {
+      // A promote joins its unit after its own checks, which explain an unreachable source better, and before any change.
+      const joinUnit: JoinUnit = () => plan.guardGroups(id.mirrorTopic).then(plan.joinUnit)
+      return promoteMirror(context, id, { ...plan, joinUnit })
+    },
+    preview: async (context, id, plan) => {
+      const result = await previewPromote(context, id, plan)
+      await plan.guardGroups(id.mirrorTopic)
+      return result
+    },
     assertAll: assertAllPromotable,
     prepare: schemasAtPromote,
     movesClients: true,

@@ -1,0 +1,90 @@
+/** A group with offsets in a mirrored topic is synced, excluded on purpose, or a loss that the request must name. */
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { MirrorAction, MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
+import { type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
+
+const ENABLE = 'consumer.offset.sync.enable'
+const FILTERS = 'consumer.offset.group.filters'
+const SHOP = { name: 'shop-', patternType: 'PREFIXED', filterType: 'INCLUDE' }
+const billing = (filterType: string) => ({ name: 'billing', patternType: 'LITERAL', filterType })
+const selecting = (...groupFilters: object[]) => ({ [ENABLE]: 'true', [FILTERS]: JSON.stringify({ groupFilters }) })
+
+/** `billing` reads `orders`, and no group reads `clicks`. */
+async function linked(t: TestContext, configs: Record<string, string> = selecting(SHOP)): Promise<EngineFixture> {
+  const fixture = await mirroring(configs)
+  t.after(() => fixture.engine.stop())
+  fixture.source.addTopic('clicks', 1)
+  await fixture.engine.createMirror('west', mirrorRequest('clicks'))
+  await fixture.mirrorAll()
+  commitAtSource(fixture, 'billing', { 'orders/0': 4 })
+  commitAtSource(fixture, 'elsewhere', { 'other/0': 4 })
+  await round(fixture)
+  return fixture
+}
+
+/** The loss, or else the error, for `clicks` and `orders`. */
+async function refusals(
+  { engine }: EngineFixture,
+  options: MirrorActionOptions & { readonly validateOnly?: boolean } = {},
+  action: MirrorAction = 'promote',
+) {
+  const selection = { names: ['clicks', 'orders'] }
+  const rows = await engine.alterMirrors('west', action, { selection, validateOnly: false, ...options })
+  return rows.map(row => row.lossCode ?? row.errorMessage)
+}
+
+const lossCodes = async ({ engine }: EngineFixture) =>
+  (await engine.checkGroupSelection('west')).map(({ code }) => code)
+
+for (const [which, configs] of [
+  ['selects other groups', selecting(SHOP)],
+  ['has no setting for groups', {}],
+  ['has filters without the sync', { [FILTERS]: JSON.stringify({ groupFilters: [billing('INCLUDE')] }) }],
+] as const)
+  test(`a link that ${which} promotes the topics of a group only if the request accepts the loss`, async t => {
+    const fixture = await linked(t, configs)
+    const [loss] = await fixture.engine.checkGroupSelection('west')
+    match(`${loss?.code} ${loss?.message}`, /^GROUPS_NOT_SELECTED .*: billing\. /)
+    deepEqual(await refusals(fixture, { together: true }), ['GROUPS_NOT_SELECTED', 'GROUPS_NOT_SELECTED'])
+    deepEqual(await refusals(fixture, { validateOnly: true }), [null, 'GROUPS_NOT_SELECTED'])
+    equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
+    deepEqual(await refusals(fixture, { accept: ['GROUPS_NOT_SELECTED'] }), [null, null])
+  })
+
+for (const [which, configs, offsets] of [
+  ['selects', selecting(SHOP, billing('INCLUDE')), { 'orders/0': 4 }],
+  ['excludes', selecting(SHOP, billing('EXCLUDE')), {}],
+  ['turns off the sync of', { [ENABLE]: 'false' }, {}],
+] as const)
+  test(`a link that ${which} the group needs no acceptance`, async t => {
+    const fixture = await linked(t, configs)
+    deepEqual(
+      [await lossCodes(fixture), await refusals(fixture), here(fixture, 'billing')],
+      [[], [null, null], offsets],
+    )
+  })
+
+test('a share group counts before its first acknowledgement', async t => {
+  const fixture = await linked(t, selecting(billing('INCLUDE')))
+  fixture.source.shareGroups?.set('workers', new Map([['clicks/0', -1]]))
+  deepEqual(await refusals(fixture), ['GROUPS_NOT_SELECTED', null])
+})
+
+for (const which of ['deniedGroups', 'offlineGroups'] as const)
+  test(`a group among the source's ${which} may read any topic, which is a loss of its own`, async t => {
+    const fixture = await linked(t)
+    fixture.source[which].add('billing')
+    deepEqual(await lossCodes(fixture), ['GROUPS_UNKNOWN'])
+    deepEqual(await refusals(fixture, { accept: ['GROUPS_NOT_SELECTED'] }), ['GROUPS_UNKNOWN', 'GROUPS_UNKNOWN'])
+    deepEqual(await refusals(fixture, { accept: ['GROUPS_UNKNOWN'] }), [null, null])
+  })
+
+test('a failover is not refused, and its dry run names the group', async t => {
+  const fixture = await linked(t)
+  const selection = { names: ['orders'] }
+  const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: true })
+  match(row?.warnings?.find(({ code }) => code === 'GROUPS_NOT_SELECTED')?.message ?? '', /billing/)
+  deepEqual(await refusals(fixture, {}, 'failover'), [null, null])
+})
