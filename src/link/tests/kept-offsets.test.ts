@@ -124,3 +124,22 @@ test('a cancelled recopy leaves the offsets as they are, and a deleted link leav
   const last = new Map(kept.map(({ key, value }) => [key.toString('hex'), value]))
   deepEqual([...last.values()], [null, null, null])
 })
+
+test('a truncation lowers a running group once its members have left, also after a crash', async t => {
+  const fixture = await withGroups(t)
+  const { east } = fixture
+  const { groups } = east.cluster
+  east.cluster.canTruncate = true
+  await east.start()
+  commit(groups, 'billing', [6, 7])
+  const billing = groups.get('billing') ?? { hasMembers: false }
+  billing.hasMembers = true
+  await restore(fixture)
+  await fixture.pass(3000)
+  deepEqual([east.status('orders'), offsetsOf(groups, 'billing')], ['ACTIVE', [6, 7]])
+  await east.start()
+  billing.hasMembers = false
+  commit(groups, 'billing', [6, 4])
+  await fixture.pass(3000)
+  deepEqual([offsetsOf(groups, 'billing'), keptGroups(fixture)], [[3, 4], []])
+})

@@ -84,7 +84,13 @@ export async function planKeptOffsets(
   request: KeepingRequest,
 ): Promise<{ readonly records: KeptOffsetsRecord[]; readonly warnings: Warning[] }> {
   const { groups, problems } = await request.localGroups()
-  const ids = { linkId, topic, replacedTopicId: plan.topic.topicId, sourceTopicId: plan.sourceTopic.topicId }
+  const ids = {
+    linkId,
+    topic,
+    topicId: plan.topic.topicId,
+    isTruncated: false,
+    sourceTopicId: plan.sourceTopic.topicId,
+  }
   const isMirror = isDamaged(desired.mirror(linkId, topic))
   const found = groups.flatMap(({ offsets: all, ...local }) => {
     const isLinks = isMirror && desired.groupOffsets(linkId, local.group).some(own => own.topic === topic && own.source)

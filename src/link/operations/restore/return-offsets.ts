@@ -1,6 +1,6 @@
 /**
- * Commits the group offsets that a recopy has kept in the new mirror. A failover can interrupt the copy, so a group waits
- * at the start of a partition until the mirror has reached its offset. The reconciler repeats every step.
+ * Commits the group offsets that a restore has kept. A failover can interrupt a new copy, so a group waits at the start
+ * of a partition until the mirror has reached its offset. The reconciler repeats every step.
  */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
@@ -39,9 +39,10 @@ async function returnToGroups(context: Context, { linkId, mirrorTopic }: MirrorI
   if (desired.creationOf(mirrorTopic) || isStopping(mirror)) return
   let ends: Promise<number[]> | undefined
   const isDone = async (kept: KeptOffsetsRecord): Promise<boolean> => {
+    if (kept.isTruncated) return mirror?.topicId !== kept.topicId || (await lowerGroup(context, kept))
     // If the topic still exists, its recopy was cancelled. Otherwise the operator can still create the mirror.
-    if (!mirror || mirror.topicId === kept.replacedTopicId || isBecomingMirror(mirror))
-      return destination.topicById(kept.replacedTopicId) !== undefined
+    if (!mirror || mirror.topicId === kept.topicId || isBecomingMirror(mirror))
+      return destination.topicById(kept.topicId) !== undefined
     if (mirror.sourceTopicId !== kept.sourceTopicId || !destination.topicById(mirror.topicId)) return true
     ends ??= mirroredEnds(context, mirror)
     return await returnToGroup(context, kept, { mirror, ends: await ends })
@@ -63,16 +64,13 @@ const mirroredEnds = ({ destination }: Context, { topicId, startOffsets, stopPoi
 
 /** Resolves to true once the group needs its record no more. */
 async function returnToGroup(
-  { destination, admin, clock, logger }: Context,
+  context: Context,
   kept: KeptOffsetsRecord,
   { mirror, ends }: { readonly mirror: MirrorRecord; readonly ends: readonly number[] },
 ): Promise<boolean> {
-  const { topic, group } = kept
-  const kind = kindOf(kept)
+  const { topic } = kept
   const isStopped = mirror.state === 'STOPPED'
-  const found = await kind.here(destination, group)
-  if (found.kind !== 'offsets') throw new Error(`the offsets of group ${group} cannot be read: ${found.message}`)
-  const present = new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
+  const present = await presentOffsets(context, kept)
   const writes: GroupOffset[] = []
   let isCopied = true
   for (const one of kept.offsets) {
@@ -85,12 +83,35 @@ async function returnToGroup(
     if (offset !== present.get(partition))
       writes.push({ topic, partition, offset, metadata: offset === one.committedOffset ? one.metadata : '' })
   }
-  if (writes.length === 0) return isCopied && clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
-  const result = await kind.write(admin(), group, writes)
-  if (result.kind === 'failed') throw new Error(`the offsets of group ${group} cannot be committed: ${result.message}`)
-  if (result.kind === 'committed') logger.info('committed the offsets that a recopy has kept', { topic, group })
+  if (writes.length === 0) return isCopied && context.clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
+  const outcome = await commit(context, kept, writes)
   // In a writable topic, the members of a group keep their own position.
-  return result.kind === 'other-type' || (result.kind === 'in-use' && isStopped)
+  return outcome === 'other-type' || (outcome === 'in-use' && isStopped)
+}
+
+/** Lowers the commits that have not changed since the truncation. Resolves to false while the group has members. */
+async function lowerGroup(context: Context, kept: KeptOffsetsRecord): Promise<boolean> {
+  const present = await presentOffsets(context, kept)
+  const writes = kept.offsets.flatMap(({ committedOffset, ...lowered }) =>
+    present.get(lowered.partition) === committedOffset ? { ...lowered, topic: kept.topic } : [],
+  )
+  return writes.length === 0 || (await commit(context, kept, writes)) !== 'in-use'
+}
+
+/** By partition. */
+async function presentOffsets({ destination }: Context, kept: KeptOffsetsRecord): Promise<Map<number, number>> {
+  const { topic, group } = kept
+  const found = await kindOf(kept).here(destination, group)
+  if (found.kind !== 'offsets') throw new Error(`the offsets of group ${group} cannot be read: ${found.message}`)
+  return new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
+}
+
+async function commit({ admin, logger }: Context, kept: KeptOffsetsRecord, writes: readonly GroupOffset[]) {
+  const { topic, group } = kept
+  const result = await kindOf(kept).write(admin(), group, writes)
+  if (result.kind === 'failed') throw new Error(`the offsets of group ${group} cannot be committed: ${result.message}`)
+  if (result.kind === 'committed') logger.info('committed the offsets that a restore has kept', { topic, group })
+  return result.kind
 }
 
 /** The old commit is no client's progress. It survives if the group's coordinator was down during the deletion. */

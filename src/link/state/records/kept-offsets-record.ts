@@ -1,6 +1,6 @@
 /**
  * One group's offsets in a topic that a recopy replaces. Kafka deletes them with the topic, so they are durable before
- * the deletion, and until the new mirror has them.
+ * the deletion, and until the new mirror has them. A truncation stores those that it could not lower at once.
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
@@ -22,7 +22,9 @@ export interface KeptOffsetsRecord {
   readonly topic: string
   readonly group: string
   readonly isShare: boolean
-  readonly replacedTopicId: Uuid
+  /** Of the topic that is replaced or truncated. */
+  readonly topicId: Uuid
+  readonly isTruncated: boolean
   /** The offsets are valid only in a mirror of this topic. */
   readonly sourceTopicId: Uuid
   readonly offsets: readonly KeptOffset[]
@@ -39,7 +41,8 @@ const table = message({
     topic: string(),
     group: string(),
     isShare: bool(),
-    replacedTopicId: uuid(),
+    topicId: uuid(),
+    isTruncated: bool(),
     sourceTopicId: uuid(),
     offsets: array(struct({ partition: int32(), committedOffset: long(), offset: long(), metadata: string() })),
   },

@@ -13,7 +13,7 @@ import { isBeingRepaired } from '../../mirror/partition/foreign-records.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
+import { groupOffsetsStateRecord, keptOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from './group-kinds.ts'
 import { isSyncedByPeer } from './standby-commits.ts'
@@ -112,9 +112,20 @@ async function settleGroup(
   const outcome = await kind.write(admin(), group, writes)
   if (outcome.kind === 'committed' || beyond.length === 0) return undefined
   attempt.topics = topicsOf(beyond)
+  // No sync lowers this group later, so it would skip the records that the mirror appends at these offsets.
+  if (!isSynced) await linkChanges.append(linkId, keptRecords(mirrors, attempt, beyond))
   if (outcome.kind === 'failed') throw new Error(outcome.message)
   return `the commit was refused: ${outcome.kind}`
 }
+
+const keptRecords = (mirrors: ReadonlyMap<string, MirrorRecord>, { group, kind }: Attempt, resets: readonly Reset[]) =>
+  [...Map.groupBy(resets, ({ to }) => mirrors.get(to.topic))].flatMap(([mirror, ofTopic]) => {
+    if (!mirror) return []
+    const { linkId, mirrorTopic: topic, topicId, sourceTopicId } = mirror
+    const offsets = ofTopic.map(({ from, to }) => ({ ...to, committedOffset: from }))
+    const of = { linkId, topic, group, isShare: kind === shareGroupKind, topicId, sourceTopicId }
+    return keptOffsetsStateRecord({ ...of, isTruncated: true, offsets })
+  })
 
 interface Reset {
   readonly linkId: Uuid
