@@ -156,6 +156,8 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
   'simulation/recovery-with-sets': { without: /for an hour|sweep: |time since the source was lost/ },
   'simulation/simulation': { without: /same history every time|virtual month/ },
   'sync/own-retention': { without: /in joined mode/ },
+  // Kafka retries an offline share coordinator for a long time before it responds.
+  'sync/share-group-starts': { without: /share coordinator is down/ },
 }
 
 const FROM_KAFKA_3 = { LOCKSTEP_SOURCE_VERSION: '3.9.2' }
