@@ -305,23 +305,25 @@ test('the command also restores the transactions that the cut lacks', async () =
   ])
 })
 
-test("a set's fallback needs a consent beside --force, and any other failover of a set requires its cut", async () => {
+test('a loss that the node refuses needs its own consent, which --force does not give', async () => {
   const engine = engineWith(String, [])
-  const set = { name: 'bank', state: 'CONSISTENT', reason: null, topics: ['orders'], groups: [], cutAgeMs: 1 }
-  engine.links = [{ ...fakeLink('west', ZERO_UUID), consistencySets: [set as never] }]
   engine.mirrors = [fakeMirror('orders', { status: 'STOPPED' })]
   const row = rowAtCut('orders', 'bank')
-  const failOver = async (args: string[], answer?: string) => {
-    engine.calls.length = 0
-    const { code, asked } = await lockstep(engine, ['failover', ...args], answer)
-    const requests = engine.calls.map(call => call.arguments[2] as { validateOnly: boolean; requireCut?: boolean })
-    return [code, asked.length, requests.flatMap(request => (request.validateOnly ? [] : request.requireCut === true))]
+  const refusal = { errorCode: 40002, lossCode: 'CUT_NOT_USED', errorMessage: 'The set has no cut.' } as const
+  let hasCut = true
+  const requests: (readonly string[])[] = []
+  engine.alterMirrors = async (_link, _action, { accept = [], validateOnly }) => {
+    if (!validateOnly) requests.push(accept)
+    return [hasCut || accept.includes('CUT_NOT_USED') ? row : { ...row, ...refusal }]
   }
-  engine.rows = [row]
-  deepStrictEqual(await failOver(['--force']), [0, 0, [true]])
-  engine.rows = [{ ...row, consistency: { ...row.consistency, isConsistent: false, reason: 'it has no cut' } }] as never
+  const failOver = async (args: string[], answer?: string) => {
+    const { code, asked } = await lockstep(engine, ['failover', ...args], answer)
+    return [code, asked.length, requests.splice(0)]
+  }
+  deepStrictEqual(await failOver(['--force']), [0, 0, [[]]])
+  hasCut = false
   deepStrictEqual(await failOver(['--force']), [3, 0, []])
   deepStrictEqual(await failOver([], 'n'), [1, 1, []])
-  deepStrictEqual(await failOver([], 'y'), [0, 2, [false]])
-  deepStrictEqual(await failOver(['--force', '--allow-fallback']), [0, 0, [false]])
+  deepStrictEqual(await failOver([], 'y'), [0, 2, [['CUT_NOT_USED']]])
+  deepStrictEqual(await failOver(['--force', '--allow-fallback']), [0, 0, [['CUT_NOT_USED']]])
 })

@@ -21,7 +21,7 @@ export const STANDBY_COMMANDS: readonly CommandRow[] = [
       LINK,
       DRY_RUN,
       FORCE,
-      { flags: '--allow-fallback', text: 'continue although a consistency set would not end at its cut' },
+      { flags: '--allow-fallback', text: 'let a consistency set fall back, like --accept CUT_NOT_USED' },
       { flags: '--to <cluster>', text: 'the name or id of the cluster to make writable, if both have mirrors' },
       ...mirrorActions.failover.options
         .filter(name => name !== 'requireCut' && name !== 'together')

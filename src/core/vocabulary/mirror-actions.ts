@@ -24,7 +24,10 @@ export const mirrorActionOptions = {
     field: 'use_latest_offsets',
     summary: 'keep the latest group offsets, even if output for them is not mirrored, and give up any consistent cut',
   },
-  requireCut: { field: 'require_cut', summary: 'refuse the failover if a consistency set would not end at its cut' },
+  requireCut: {
+    field: 'require_cut',
+    summary: 'refuse the failover if a consistency set would not end at its cut, which is the default',
+  },
   paused: { field: 'paused', summary: 'leave the restored mirrors PAUSED' },
   exportDivergent: {
     field: 'export_divergent',

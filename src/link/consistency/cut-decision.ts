@@ -57,7 +57,7 @@ export async function decideCut(
     await journal.certain()
     const stored = desired.cut(linkId, name)
     const store = async (next: CutRecord): Promise<CutRecord> => {
-      if (next.phase === 'abandoned' && fallback !== AS_REQUESTED) assertMayFallBack(record, next.reason)
+      if (next.phase === 'abandoned' && fallback !== AS_REQUESTED) assertMayFallBack(parts, record, next.reason)
       await linkChanges.append(linkId, [cutStateRecord(next)])
       return next
     }
@@ -73,17 +73,29 @@ export async function decideCut(
   })
 }
 
-export const REQUIRE_OPTION = '--require-cut (require_cut)'
+/** True for an accepted failover that may not fall back, and has not released its topic yet. */
+const insistsOnCut = (record: MirrorRecord): boolean =>
+  record.failover?.set?.requiresCut === true && phaseOf(record) === 'failingOver'
 
-/** A fallback cannot be undone, so a failover that requires the cut waits for the operator instead. */
-export function assertMayFallBack({ failover }: MirrorRecord, reason: string | undefined): void {
-  if (failover?.set?.requiresCut) throw new Error(`the consistency set would not fail over exactly once: ${reason}`)
+/** A fallback cannot be undone, so a failover waits for the operator unless its request has accepted one. */
+export function assertMayFallBack({ runtime }: DecisionParts, record: MirrorRecord, reason: string | undefined): void {
+  const { failover, linkId, topicId } = record
+  if (!failover?.set?.requiresCut) return
+  runtime(linkId)?.sets.refusedFallbacks.set(topicId, { failoverMs: failover.timeMs, reason })
+  throw new Error(`the consistency set would not fail over exactly once: ${reason}`)
+}
+
+/** Why the mirror's accepted failover waits instead of falling back, as of its last attempt. */
+export function refusedFallback({ runtime }: DecisionParts, record: MirrorRecord): string | undefined {
+  const refused = runtime(record.linkId)?.sets.refusedFallbacks.get(record.topicId)
+  return insistsOnCut(record) && refused?.failoverMs === record.failover?.timeMs ? refused?.reason : undefined
 }
 
 /** Completes the error of a stop that the cut may be blocking. */
-export function cutRemedy({ desired }: DecisionParts, record: MirrorRecord): string {
-  if (record.failover?.set?.requiresCut && phaseOf(record) === 'failingOver')
-    return `. To allow a fallback, repeat the failover without ${REQUIRE_OPTION}`
+export function cutRemedy(parts: DecisionParts, record: MirrorRecord): string {
+  const { desired } = parts
+  if (refusedFallback(parts, record) !== undefined)
+    return '. To let the set fall back, repeat the failover with --accept CUT_NOT_USED (accept)'
   const { phase } = cutOfMirror(desired, record) ?? {}
   const isWaiting = (phase === 'cut' || phase === 'ended') && phaseOf(record) === 'failingOver'
   return isWaiting ? `. If this lasts, give up the consistent cut: repeat the failover with ${FALLBACK_OPTION}` : ''

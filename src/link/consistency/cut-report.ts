@@ -15,7 +15,7 @@ import type { FailoverRecord } from '../state/records/failover-record.ts'
 import { canBeCut, isStopping } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
-import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason } from './cut-decision.ts'
+import { AS_REQUESTED, cutTimeOf, type DecisionParts, fallbackReason, refusedFallback } from './cut-decision.ts'
 import { OFFSETS_TOPIC } from './offsets-reader.ts'
 import { isDecided, membersOf, setOfMirror } from './set-members.ts'
 
@@ -109,7 +109,8 @@ export async function previewSets(
     const fallback = await check().catch(error => `the cut may be torn, because ${messageOf(error)}`)
     // The logs end at the cut even if a group cannot be set.
     const used = fallback === undefined ? cut : undefined
-    const reason = fallback ?? runtime(linkId)?.sets.groupProblem(set) ?? null
+    const refused = mirrors.map(record => setOfMirror(desired, record) === set && refusedFallback(parts, record))
+    const reason = fallback ?? (refused.find(Boolean) || runtime(linkId)?.sets.groupProblem(set)) ?? null
     const cutTimeMs = used ? cutTimeOf(parts, used) : null
     const unknown = { exportedRecords: null, exportDirectory: null }
     return {

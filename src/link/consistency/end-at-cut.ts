@@ -108,7 +108,7 @@ export async function setGroupsToCut(parts: EndingParts, id: MirrorId): Promise<
   })
   const reason = problems.find(Boolean)
   if (reason === undefined) return
-  assertMayFallBack(record, reason)
+  assertMayFallBack(parts, record, reason)
   await noteEnding(parts, id, cut, { reason })
 }
 

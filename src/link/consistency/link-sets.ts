@@ -2,6 +2,7 @@
 import { mapAll } from '../../core/async/bounded-work.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
+import type { Uuid } from '../../core/uuid.ts'
 import { type Condition, condition } from '../../core/vocabulary/health-reasons.ts'
 import type { ConsistencySetView, SurvivedOutage } from '../api/consistency-api.ts'
 import type { OutlineRequest, PartitionOutline } from '../api/node-api.ts'
@@ -50,6 +51,8 @@ export class LinkSets {
   readonly #trackers = new Map<string, SetTracker>()
   readonly #seenAbandoned = new WeakSet<CutRecord>()
   readonly topics: LinkTopics
+  /** By topic id, why the failover that was planned at this time has last refused to fall back. */
+  readonly refusedFallbacks = new Map<Uuid, { readonly failoverMs: number; readonly reason: string | undefined }>()
   /** The health of every mirror reads it. */
   readonly #lagProblems = new WeakMap<SetMembers, string | undefined>()
   #term: number | undefined

@@ -112,13 +112,14 @@ export class SetFixture extends EngineFixture {
     return here(this, group)[`${this.#prefix}orders/1`]
   }
 
-  /** Loses the source first. */
+  /** Loses the source first. The set may fall back, unless the options replace `accept`. */
   failOver(
     options: MirrorActionOptions & { readonly validateOnly?: boolean } = {},
     topics: readonly string[] = ['orders', 'invoices'],
   ): Promise<readonly AlterMirrorRow[]> {
     this.source.failure = { failure: 'tcp', message: 'no connection' }
     const selection = { names: topics.map(topic => this.#prefix + topic) }
-    return this.engine.alterMirrors('west', 'failover', { selection, validateOnly: false, ...options })
+    const request = { selection, validateOnly: false, accept: ['CUT_NOT_USED'], ...options }
+    return this.engine.alterMirrors('west', 'failover', request)
   }
 }

@@ -1,5 +1,5 @@
 /** A set is consistent only on evidence, and what its definition lacks is protected as it would be without the set. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
@@ -221,17 +221,20 @@ test('a plain commit while no node runs ends the stored cut', async t => {
   equal(fixture.set.state, 'NO_CUT')
 })
 
-test('a failover that requires the cut stops no topic if a set has none', async t => {
+test('a failover stops no topic if a set has no cut, until the request accepts the fallback', async t => {
   const fixture = await withAlerts(t)
   raiseAlerts(fixture)
   await fixture.pass(3)
   for (const validateOnly of [true, false]) {
-    const rows = await fixture.failOver({ requireCut: true, validateOnly }, ALL)
-    deepEqual(
-      rows.map(row => row.errorName),
-      ['MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP', 'MIRROR_CANNOT_STOP'],
-    )
-    match(rows[0]?.errorMessage ?? '', /also writes alerts.*without --require-cut/)
+    for (const options of [{ accept: [] }, { accept: ['RECORDS_LOST'] }, { requireCut: true }]) {
+      const rows = await fixture.failOver({ ...options, validateOnly }, ALL)
+      deepEqual(
+        rows.map(row => [row.errorName, row.lossCode]),
+        ALL.map(() => ['LOSS_NOT_ACCEPTED', 'CUT_NOT_USED']),
+      )
+      match(rows[0]?.errorMessage ?? '', /also writes alerts.*--accept CUT_NOT_USED/)
+    }
+    await rejects(fixture.engine.deleteLink('west', { force: true, validateOnly }), /also writes alerts.*CUT_NOT_USED/)
   }
   equal((await outcomeOf(fixture))[0], false)
 })
@@ -244,12 +247,10 @@ for (const consents of [false, true])
       offsets: new Map(),
       hasMembers: true,
     })
-    match(
-      (await fixture.failOver({ requireCut: true }))[0]?.errorMessage ?? '',
-      /a client has joined.*without --require-cut/,
-    )
+    match((await fixture.failOver({ accept: [] }))[0]?.errorMessage ?? '', /a client has joined.*--accept CUT_NOT_USED/)
     await restart(fixture)
     await fixture.pass(20)
+    equal((await fixture.failOver({ accept: [], validateOnly: true }))[0]?.lossCode, 'CUT_NOT_USED')
     if (consents) await fixture.failOver()
     else Object.assign(fixture.cluster.groups.get('billing') ?? {}, { hasMembers: false })
     await fixture.pass(20)

@@ -226,7 +226,7 @@ export class FakeEngine implements LinkEngine {
   async alterMirrors(
     link: string,
     action: MirrorAction,
-    request: { selection: MirrorSelection; validateOnly: boolean },
+    request: { selection: MirrorSelection; validateOnly: boolean; accept?: readonly string[] | undefined },
   ) {
     this.#record('alterMirrors', link, action, request)
     return this.rows

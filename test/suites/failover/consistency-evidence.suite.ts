@@ -48,10 +48,10 @@ async function failOverExactly(meter: Meter, events: number): Promise<void> {
   equal(await meter.audit(row), events)
 }
 
-/** The link loses the source, and the operator tries to fail all its topics over with `--require-cut`. */
+/** The link loses the source, and the operator tries to fail all its topics over with the defaults. */
 async function assertRefused(meter: Meter, reason: RegExp): Promise<void> {
   meter.loseSource()
-  const args = ['mirror', 'failover', ...meter.topics, '--link', meter.name, '--force', '--require-cut', '-o', 'json']
+  const args = ['mirror', 'failover', ...meter.topics, '--link', meter.name, '--force', '-o', 'json']
   const { status, stdout, stderr } = await lockstep(site.node, args)
   notEqual(status, 0)
   match(stdout + stderr, reason)
@@ -98,7 +98,7 @@ describe('side by side', { skip, concurrency: 4 }, () => {
     match(row.consistency.reason ?? '', /burst-alerts/)
   })
 
-  test('a quiet application with at_least_once is not consistent, and --require-cut refuses it', async () => {
+  test('a quiet application with at_least_once is not consistent, and the failover refuses it', async () => {
     const meter = await open('quiet', AT_LEAST_ONCE)
     await meter.awaitNoCut(PLAIN_COMMIT)
     await meter.withhold(meter.counts)
@@ -172,7 +172,7 @@ describe('at other moments', { skip, concurrency: 4 }, () => {
     equal((await meter.audit(row)) + (row.consistency?.exported_records ?? 0), 1020)
   })
 
-  test('no alert is lost if the operator allows the fallback only after --require-cut has refused it', async () => {
+  test('no alert is lost if the operator allows the fallback only after the failover has refused it', async () => {
     const meter = await lagAlerts('refused')
     // The offsets that are synced meanwhile are beyond the missing alerts.
     await eventually(async () => {

@@ -1,4 +1,5 @@
 /** The Streams application of `MeterCommand.java` with its own link. The link mirrors its alerts, but its set lacks them. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import type { ConsistencySetData } from '../../../src/rest/schemas/consistency.ts'
 import type { LinkData } from '../../../src/rest/schemas/links.ts'
@@ -8,6 +9,7 @@ import type { Source } from '../exactly-once/site.ts'
 import { awaitRecoveryPoint } from '../recovery/await-point.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import type { TopicSide } from '../scenarios/topic-side.ts'
+import { failOverOrFallBack } from './fail-over.ts'
 import type { MirrorSite } from './stepped-bank.ts'
 
 type Properties = Readonly<Record<string, string>>
@@ -172,7 +174,7 @@ export class Meter {
     this.loseSource()
     const mirrors = await Promise.all(this.topics.map(topic => this.link.describe(topic)))
     const topics = mirrors.flatMap(each => (each.mirror_status === 'STOPPED' ? [] : each.mirror_topic_name))
-    const [rows] = await Promise.all([this.link.failOver(topics), this.stop()])
+    const [rows] = await Promise.all([failOverOrFallBack(this.link, topics), this.stop()])
     return rows.find(row => row.mirror_topic_name === this.events) as AlterRow
   }
 

@@ -2,6 +2,7 @@
  * An exactly-once application that a test moves one transaction at a time, with its own link and consistency set.
  * Transfer n reads input n, and writes a debit and a credit. A paused mirror of the credits keeps the cut where it is.
  */
+
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
@@ -10,6 +11,7 @@ import { type AlterMirrorRow, MirrorLink } from '../scenarios/mirror-link.ts'
 import { batchesOnDisk } from '../scenarios/peers-fixture.ts'
 import type { Isolation, TopicOptions, TopicSide } from '../scenarios/topic-side.ts'
 import { TransactionalProducer } from '../scenarios/transactional-producer.ts'
+import { failOverOrFallBack } from './fail-over.ts'
 
 interface SetData {
   readonly state: string
@@ -201,7 +203,7 @@ export class SteppedBank {
   }
 
   async failOver(): Promise<SetRow[]> {
-    return await this.link.failOver(this.topics)
+    return await failOverOrFallBack(this.link, this.topics)
   }
 
   /** Fails over, and expects a consistent result with the first `count` transfers. */

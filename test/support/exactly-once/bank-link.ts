@@ -96,7 +96,7 @@ export class BankLink {
    * interrupted failover by itself, and the result is then in the report.
    */
   async failOver(): Promise<void> {
-    const body = { mirror_topic_names: this.topics }
+    const body = { mirror_topic_names: this.topics, accept: ['CUT_NOT_USED'] }
     this.#rows = await eventually(async () => {
       const { data } = (await this.#call('POST', '/mirrors:failover', body)) as AlterMirrorsResponse
       const errors = data.flatMap(row => row.error_message ?? [])

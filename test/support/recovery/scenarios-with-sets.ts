@@ -6,6 +6,7 @@ import { registerHooks } from 'node:module'
 import type { TestContext } from 'node:test'
 import { SETS_KEY } from '../../../src/link/config/consistency-configs.ts'
 import { PROGRESS_KEY } from '../../../src/link/config/recovery-configs.ts'
+import type { Engine } from '../../../src/link/engine.ts'
 import { RecoveryFixture } from '../../../src/link/fakes/recovery-fixture.ts'
 import { offsetsPlace, SourceWriter } from '../../../src/link/fakes/source-writer.ts'
 
@@ -54,10 +55,12 @@ export async function outcomesOf(
     // A progress topic cannot belong to a set.
     start({ ...configs, ...(configs?.[PROGRESS_KEY] !== 'orders' && sets) }, more),
   )
-  t.mock.method(RecoveryFixture.prototype, 'start', function (this: RecoveryFixture) {
+  t.mock.method(RecoveryFixture.prototype, 'start', async function (this: RecoveryFixture) {
     this.canExport = true
     if (!commits.has(this)) commits.set(this, commitInTransactions(this))
-    return startEngine.call(this)
+    const engine = await startEngine.call(this)
+    acceptFallbacks(t, engine)
+    return engine
   })
   try {
     await scenario(t)
@@ -65,6 +68,21 @@ export async function outcomesOf(
     t.mock.reset()
   }
   return [...commits].map(([fixture, all]) => outcomeOf(fixture, all))
+}
+
+/** The scenarios do not know of the set, whose fallback is one of the outcomes. */
+function acceptFallbacks(t: TestContext, engine: Engine): void {
+  const [alterMirrors, deleteLink] = [engine.alterMirrors.bind(engine), engine.deleteLink]
+  t.mock.method(engine, 'alterMirrors', (...[link, action, request]: Parameters<typeof alterMirrors>) =>
+    alterMirrors(link, action, { ...request, accept: [...(request.accept ?? []), 'CUT_NOT_USED'] }),
+  )
+  t.mock.method(engine, 'deleteLink', (...[link, options]: Parameters<typeof deleteLink>) =>
+    deleteLink(link, options).catch(async error => {
+      if (error.code !== 'MIRROR_CANNOT_STOP') throw error
+      await engine.alterMirrors(link, 'failover', { selection: { pattern: '.*' }, validateOnly: options.validateOnly })
+      return options.validateOnly ? { failedOver: [], warnings: [] } : await deleteLink(link, options)
+    }),
+  )
 }
 
 /** The scenarios write their output without transactions, unless they name producer 7. */

@@ -188,7 +188,9 @@ const isMoving = (row: AlterRow): boolean =>
   (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null))
 
 function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
-  const request = { query: { validate_only: true, drill: true }, body: { mirror_topic_name_pattern: '.*' } }
+  // `judgeSets` fails a set that would fall back. A refusal would hide the findings of all other topics.
+  const body = { mirror_topic_name_pattern: '.*', accept: ['CUT_NOT_USED'] }
+  const request = { query: { validate_only: true, drill: true }, body }
   return readAgainWhile(
     signal,
     async () => (await admin.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link)}:failover`, request)).data,

@@ -49,15 +49,21 @@ const ALL = { pattern: '.*' }
 /** An older report is no answer to a repeated command, unless the other cluster confirms it. */
 const REPEATED_WITHIN_MS = 3_600_000
 
-export const failover: CommandAction<Options> = async (context, _args, options) => {
+export const failover: CommandAction<Options> = async (context, _args, given) => {
+  let options = given.allowFallback ? accepting(given, 'CUT_NOT_USED') : given
   const timeoutMs = checkChange(context, options)
   const isUrgent = ({ sides: [own] }: Pair): boolean =>
     options.to === undefined && isStandby(own) && isSourceLost(own.link)
   const pair = await findPair(context, options, { isEnough: hasStandby, isUrgent })
   // The usual hint names the kill switch, which can fail over without a node.
   const side = options.to === undefined ? standbyOf(pair) : namedSide(pair, options.to, '--to', ({ error }) => error)
-  const preview = side ? await dryRun(side, options) : []
+  let preview = side ? await dryRun(side, options) : []
   if (!side || preview.length === 0) return await reportEarlier(pair, side, options)
+  for (let loss = lossToAsk(preview, options); loss; loss = lossToAsk(preview, options)) {
+    await ask(side, options, { warnings: [loss.message], question: `Accept this loss (${loss.code})?` })
+    options = accepting(options, loss.code)
+    preview = await dryRun(side, options)
+  }
   const accepted = preview.filter(row => !isRefused(row))
   const outcome = {
     result: 'DRY_RUN',
@@ -68,13 +74,11 @@ export const failover: CommandAction<Options> = async (context, _args, options) 
   } as const
   if (options.dryRun || accepted.length === 0) return report(side, outcome, options)
   if (!options.force) report({ ...side, context: forPeople(side.context) }, outcome, options, false)
-  // The cut can be lost between the dry run and the request.
-  const requireCut = (side.link.consistency_sets && !(await mayFallBack(side, preview, options))) || undefined
   await ask(side, options, {
     warnings: isSourceSound(side.link) ? [needlessLoss(pair, side)] : [],
     question: `Make ${sideText(side)} writable now? This cannot be undone.`,
   })
-  await run(side, { ...options, requireCut }, timeoutMs)
+  await run(side, options, timeoutMs)
 }
 
 /** Undefined if no cluster has a mirror to fail over. */
@@ -97,16 +101,16 @@ const needlessLoss = (pair: Pair, side: Side): string =>
   `The link reports no fault of the primary, ${otherText(pair, side)}, which stays writable. To lose no records, run lockstep ` +
   `${side.link.link_mode === 'BIDIRECTIONAL' ? 'switchover' : 'cutover'} instead.`
 
-/** `--force` is no consent to that, because the set's application can then never restart exactly once. */
-async function mayFallBack(side: Side, preview: readonly AlterRow[], options: Options): Promise<boolean> {
-  if (options.allowFallback) return true
-  const fallbacks = setOutcomes(preview, Date.now()).filter(set => !set.isConsistent && !set.isUnfinished)
-  if (fallbacks.length === 0) return false
-  const warnings = fallbacks.map(({ full }) => full)
-  if (options.force)
-    throw new PartlyFailed(`${warnings.join(' ')} Nothing was changed. Remove the cause, or add --allow-fallback`)
-  await ask(side, options, { warnings, question: `Give up the consistent cut on ${sideText(side)}?` })
-  return true
+const accepting = (options: Options, code: string): Options => ({
+  ...options,
+  accept: [...(options.accept ?? []), code],
+})
+
+/** The first loss that the node has refused. `--force` accepts none, so the refusal then ends the command. */
+function lossToAsk(preview: readonly AlterRow[], options: Options): { code: string; message: string } | undefined {
+  if (options.force || options.dryRun) return undefined
+  const row = preview.find(({ loss_code: code }) => code && !options.accept?.includes(code))
+  return row?.loss_code ? { code: row.loss_code, message: row.error_message ?? '' } : undefined
 }
 
 async function run(side: Side, options: Options, timeoutMs: number): Promise<void> {

@@ -209,7 +209,9 @@ async function unsyncedGroups({ context: { admin }, link: { link_name: link } }:
 
 /** A user who may only describe the link gets no preview, which is no fault of the standby. */
 async function previewFailover({ context, link }: Side): Promise<{ lost: string; refusal?: string }> {
-  const request = { query: { validate_only: true }, body: { mirror_topic_name_pattern: '.*' }, timeoutMs: READ_MS }
+  // A set without a cut has its own cause.
+  const body = { mirror_topic_name_pattern: '.*', accept: ['CUT_NOT_USED'] }
+  const request = { query: { validate_only: true }, body, timeoutMs: READ_MS }
   try {
     const { data } = await context.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link.link_name)}:failover`, request)
     const refused = data.find(row => row.error_code && !hadStopped(row))

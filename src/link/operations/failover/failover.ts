@@ -5,6 +5,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorRow, MirrorLagView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { setsOf } from '../../config/consistency-configs.ts'
 import { previewSets } from '../../consistency/cut-report.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -22,7 +23,7 @@ import {
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { type FailoverPlan, planFailover } from './plan/plan-failover.ts'
-import { refuseFallback, setThatFallsBack } from './plan/plan-sets.ts'
+import { fallbackGuard } from './plan/plan-sets.ts'
 import { cancelCreations, withCreations } from './plan/unfinished-creations.ts'
 import { failoverReport } from './report/failover-report.ts'
 import { storedReport } from './report/stored-report.ts'
@@ -51,9 +52,11 @@ export async function failOver(
   const missing = request.together ? topics.find(topic => !context.desired.mirror(linkId, topic)) : undefined
 
   const planned = planFailover(context, link, { ...request, topics })
-  const fallback = request.requireCut ? await setThatFallsBack(context, linkId, (await planned).mirrors) : undefined
+  // Without a set, the creations are cancelled while the plan still waits for the source.
+  const hasSets = setsOf(link.configs).length > 0
+  const refuseFallback = hasSets ? await fallbackGuard(context, linkId, request, (await planned).mirrors) : undefined
   // Only the response waits for these two.
-  const creations = missing === undefined && !fallback ? cancelCreations(context, linkId, request) : []
+  const creations = missing === undefined && !refuseFallback ? cancelCreations(context, linkId, request) : []
   const compared =
     validateOnly && !isDrill
       ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS, isFailover: true })
@@ -71,7 +74,7 @@ export async function failOver(
         assertCurrentMetadata(context)
         const own = missing === undefined && plan.mirrors.get(mirrorTopic)
         if (!own) throw context.changes.notFound({ linkId, mirrorTopic: missing ?? mirrorTopic })
-        if (fallback) refuseFallback(context.changes.current({ linkId, mirrorTopic }), fallback)
+        refuseFallback?.(context.changes.current({ linkId, mirrorTopic }))
         results.set(
           mirrorTopic,
           await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own }),

@@ -7,6 +7,7 @@ import { listed } from '../../../core/listed.ts'
 import { coded, distinct, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { setsOf } from '../../config/consistency-configs.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
 import { linkQueue, type OperationContext, requireLink, topicNameQueue } from '../../runtime/operation-context.ts'
@@ -33,6 +34,7 @@ import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { finalReports, previewReports } from '../failover/failover.ts'
 import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
 import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
+import { assertNoFallback } from '../failover/plan/plan-sets.ts'
 import { storedReport } from '../failover/report/stored-report.ts'
 import {
   assertStoppable,
@@ -74,6 +76,10 @@ export async function deleteLink(
     throw linkError('LINK_HAS_MIRRORS', { link: name, topics: open })
   if (link.deletingSinceMs === undefined)
     await mapAll(context.desired.mirrorsOf(link.linkId), mirror => assertStoppable(context, mirror))
+  if (link.deletingSinceMs === undefined && open.length > 0 && setsOf(link.configs).length > 0) {
+    const { mirrors } = await planFailoverOfLink(context, link, { topics: open, previews: new Map() })
+    await assertNoFallback(context, link.linkId, mirrors)
+  }
   const kept = context.desired.mirrorsOf(link.linkId).length
   const acls = context.desired.ownedAcls(link.linkId).length
   const warnings = [

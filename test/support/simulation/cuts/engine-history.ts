@@ -232,7 +232,7 @@ export class EngineHistory {
     for (let attempt = 0; running().length > 0; attempt++) {
       ok(attempt < 8, `the failover does not end: ${rows.findLast(row => row.errorMessage)?.errorMessage}`)
       this.#note(`failover of ${running()}`)
-      const request = { selection: { names: running() }, validateOnly: false }
+      const request = { selection: { names: running() }, validateOnly: false, accept: ['CUT_NOT_USED'] }
       rows.push(...((await site.request(site.engine.alterMirrors('west', 'failover', request))) ?? []))
       await site.pass(1000)
     }

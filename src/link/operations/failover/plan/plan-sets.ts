@@ -4,11 +4,12 @@ import { mapAll } from '../../../../core/async/bounded-work.ts'
 import { within } from '../../../../core/async/time-limit.ts'
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
+import { accepts } from '../../../../core/vocabulary/losses.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
-import type { FailoverConsistency } from '../../../api/consistency-api.ts'
 import { linkError } from '../../../api/errors.ts'
+import { UnacceptedLoss } from '../../../api/unaccepted-loss.ts'
 import { type ConsistencySet, selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
-import { cutTimeOf, type DecisionParts, openAtCut, REQUIRE_OPTION } from '../../../consistency/cut-decision.ts'
+import { cutTimeOf, type DecisionParts, openAtCut, refusedFallback } from '../../../consistency/cut-decision.ts'
 import { previewSets } from '../../../consistency/cut-report.ts'
 import { LATE_MS } from '../../../consistency/link-topics.ts'
 import { unprotectedTopics } from '../../../consistency/outside-output.ts'
@@ -16,11 +17,13 @@ import { setOfMirror } from '../../../consistency/set-members.ts'
 import { cutOfMirror, mirrorsInCut, topicInCut } from '../../../state/cut-visibility.ts'
 import type { CutRecord } from '../../../state/records/cut-record.ts'
 import type { FailoverRecord, PlannedSet } from '../../../state/records/failover-record.ts'
-import { canBeCut, hasStopped, isRunning, isStopping } from '../../../state/records/mirror-phase.ts'
+import { canBeCut, hasStopped, isRunning } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import type { RecoveryPlan } from './plan-recovery.ts'
 
-export interface SetsRequest extends Pick<MirrorActionOptions, 'requireCut'> {
+type Consent = Pick<MirrorActionOptions, 'accept' | 'requireCut' | 'useLatestOffsets'>
+
+export interface SetsRequest extends Consent {
   readonly topics: readonly string[]
   readonly validateOnly?: boolean
 }
@@ -28,14 +31,19 @@ export interface SetsRequest extends Pick<MirrorActionOptions, 'requireCut'> {
 /** A log that has not responded by then counts with its last known producers. */
 const READ_MS = 400
 
+/** A set may fall back only if the request says so, because its application can then never restart exactly once. */
+const requiresCut = (request: Consent): boolean =>
+  request.requireCut === true || !(request.useLatestOffsets || accepts(request, 'CUT_NOT_USED'))
+
 /** Resolves to the findings for a mirror. */
 export async function planSets(
   context: DecisionParts,
   linkId: Uuid,
-  { topics, requireCut = false, validateOnly: isDryRun = false }: SetsRequest,
+  request: SetsRequest,
   recovery: RecoveryPlan | undefined,
 ): Promise<(record: MirrorRecord) => PlannedSet | undefined> {
   const { desired, clock, runtime } = context
+  const { topics, validateOnly: isDryRun = false } = request
   const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
   const sets = new Set(mirrors.filter(canBeCut).flatMap(record => setOfMirror(desired, record) ?? []))
   const running = runtime(linkId)?.sets
@@ -49,7 +57,7 @@ export async function planSets(
       ({ sourceTopic, serial = 0 }) => !selectsTopic(set, sourceTopic) && serial > (cut?.others?.lastSerial ?? -1),
     )
     planned.set(set.name, {
-      requiresCut: requireCut,
+      requiresCut: requiresCut(request),
       outsideWrite: running?.tracker(set.name).outside.outsideWrite(set, all),
       unprotected: [
         ...new Set([
@@ -104,25 +112,56 @@ async function topicsThatMayDropOutput(
   return others.filter((_, index) => !findings[index]).map(({ sourceTopic }) => sourceTopic)
 }
 
-/** The first set of a request that would not fail over exactly once, unless its failover was accepted before. */
-export async function setThatFallsBack(
+/** Throws for a mirror whose failover the request must not begin. */
+export type FallbackGuard = (record: MirrorRecord) => void
+
+/**
+ * Resolves to undefined unless a set of the request would fall back without consent. The guard then refuses the other
+ * topics of the request too. Once stopped, they could neither catch up nor join the set.
+ */
+export async function fallbackGuard(
+  context: DecisionParts,
+  linkId: Uuid,
+  request: Omit<SetsRequest, 'topics'>,
+  plans: ReadonlyMap<string, FailoverRecord>,
+): Promise<FallbackGuard | undefined> {
+  // A repeated request continues an accepted failover. Its dry run shows the loss for which that failover waits.
+  const isRefusable = (record: MirrorRecord): boolean =>
+    isRunning(record) || (request.validateOnly === true && refusedFallback(context, record) !== undefined)
+  const fallback = requiresCut(request) && (await firstFallback(context, linkId, plans, isRefusable))
+  if (!fallback) return undefined
+  const message =
+    `The failover has changed nothing, because ${fallback.text}. Remove the cause if you can. ` +
+    "After a fallback to the recovery point, the set's transactions can be split, and its application can repeat output."
+  return record => {
+    if (isRefusable(record)) throw new UnacceptedLoss({ code: 'CUT_NOT_USED', message })
+  }
+}
+
+/** For the deletion of a link, which cannot accept a fallback. Rejects with MIRROR_CANNOT_STOP. */
+export async function assertNoFallback(
   context: DecisionParts,
   linkId: Uuid,
   plans: ReadonlyMap<string, FailoverRecord>,
-): Promise<FailoverConsistency | undefined> {
-  const setOf = await previewSets(context, linkId, { plans })
-  return [...plans.keys()]
-    .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
-    .filter(isRunning)
-    .map(record => setOf(record)?.consistency)
-    .find(consistency => consistency?.isConsistent === false)
+): Promise<void> {
+  const fallback = await firstFallback(context, linkId, plans, isRunning)
+  if (!fallback) return
+  const reason = `${fallback.text}. Remove the cause, or fail the link's mirrors over with --accept CUT_NOT_USED first`
+  throw linkError('MIRROR_CANNOT_STOP', { topic: fallback.topic, reason })
 }
 
-/** The other topics of the request are refused too. Once stopped, they could neither catch up nor join the set. */
-export function refuseFallback(record: MirrorRecord, { set, reason: cause }: FailoverConsistency): void {
-  if (isStopping(record) || hasStopped(record)) return
-  const reason =
-    `the consistency set "${set}" would not fail over exactly once: ${cause}. ` +
-    `To fall back to the recovery point, repeat the failover without ${REQUIRE_OPTION}`
-  throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason })
+async function firstFallback(
+  context: DecisionParts,
+  linkId: Uuid,
+  plans: ReadonlyMap<string, FailoverRecord>,
+  counts: (record: MirrorRecord) => boolean,
+): Promise<{ readonly topic: string; readonly text: string } | undefined> {
+  const setOf = await previewSets(context, linkId, { plans })
+  for (const topic of plans.keys()) {
+    const record = context.desired.mirror(linkId, topic)
+    const { set, isConsistent, reason } = (record && counts(record) ? setOf(record)?.consistency : undefined) ?? {}
+    if (isConsistent === false)
+      return { topic, text: `the consistency set "${set}" would not fail over exactly once: ${reason}` }
+  }
+  return undefined
 }

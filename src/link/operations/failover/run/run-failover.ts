@@ -78,7 +78,7 @@ export async function failOverMirror(
       if (record && !record.stopping?.handOver) await decideCut(context, record, AS_REQUESTED)
       const plan = { ...options.plan, notes }
       const isRepeated = isStopping(context.changes.current(id))
-      const { topicId } = await accept(context, id, { keeps, takeOver, plan })
+      const { topicId } = await accept(context, id, { ...options, keeps, takeOver, plan })
       return finishStop(context, { ...id, topicId }, phase, isRepeated ? undefined : plan)
     }),
   )
@@ -176,8 +176,9 @@ async function giveUp(
 function accept(
   context: FailoverContext,
   id: MirrorId,
-  { keeps, takeOver, plan }: Pick<FailoverOptions, 'plan'> & { keeps: boolean; takeOver: TakeOver | undefined },
+  options: Pick<FailoverOptions, 'plan' | 'alone'> & { keeps: boolean; takeOver: TakeOver | undefined },
 ): Promise<MirrorRecord> {
+  const { keeps, takeOver, plan } = options
   return context.changes.update(id, record => {
     assertTransition(context, id, 'failover')
     if (record.stopping) {
@@ -185,7 +186,7 @@ function accept(
       // A decided promote rewinds no group, but it is reported like the other topics of the request.
       const reported = isFirst
         ? { ...record, failover: storable({ ...plan, recovery: undefined }) }
-        : withConsent(record, plan)
+        : withConsent(record, options)
       return keeps ? { ...reported, stopping: { ...record.stopping, keepsRetention: true } } : reported
     }
     const sinceMs = context.clock.nowMs()
@@ -211,10 +212,13 @@ function accept(
   })
 }
 
-/** A repeated request keeps the first one's plan, but decides again whether the set may fall back. */
-function withConsent(record: MirrorRecord, plan: FailoverRecord): MirrorRecord {
+/**
+ * A repeated request keeps the first one's plan, but decides again whether the set may fall back. The deletion of a link
+ * leaves that decision as it is.
+ */
+function withConsent(record: MirrorRecord, { plan, alone }: Pick<FailoverOptions, 'plan' | 'alone'>): MirrorRecord {
   const { failover } = record
   const requiresCut = plan.set?.requiresCut ?? false
-  if (!failover?.set || failover.set.requiresCut === requiresCut) return record
+  if (alone || !failover?.set || failover.set.requiresCut === requiresCut) return record
   return { ...record, failover: { ...failover, set: { ...failover.set, requiresCut } } }
 }
