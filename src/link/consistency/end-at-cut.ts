@@ -23,6 +23,7 @@ import { findExports } from './cut-exports.ts'
 import { OFFSETS_REMEDY } from './cut-report.ts'
 import type { LinkSets } from './link-sets.ts'
 import { damageOf } from './set-members.ts'
+import { uncommittedStart } from './uncommitted-starts.ts'
 
 export type EndingParts = Omit<DecisionParts, 'runtime'> &
   Pick<EngineParts, 'changes' | 'admin' | 'nodes' | 'tailExports'> & {
@@ -137,8 +138,7 @@ async function setGroup(
   const targets = await mapAll(stopPoints, async ({ partition, stopOffset }): Promise<GroupOffset[]> => {
     const place = placeText({ topic, partition })
     if (!wanted.has(place) && !here.has(place)) return []
-    // A group that had not committed at the cut has produced nothing yet.
-    const { offset: committed = 0, metadata = '' } = wanted.get(place) ?? {}
+    const { offset: committed = uncommittedStart(own.get(place)), metadata = '' } = wanted.get(place) ?? {}
     const { logStartOffset } = (await destination.openLog(topicId, partition)).state()
     const offset = Math.max(logStartOffset, Math.min(committed, stopOffset))
     const target = { topic, partition, offset, metadata: offset === committed ? metadata : '' }

@@ -34,6 +34,8 @@ const timestamp = 1_700_000_000_000n
 const placeOf = ({ topic, partition }: Place): string => `${topic}/${partition}`
 
 export class SourceWriter {
+  /** Of the records that are written from now on. */
+  timestampMs = Number(timestamp)
   readonly #source: FakeSource
   #open: { log: FakeSourcePartition; producerId: number; first: number; commits: readonly Commit[] }[] = []
 
@@ -55,7 +57,7 @@ export class SourceWriter {
     const commits = typeof content === 'number' ? [] : content
     const filler = { key: Buffer.from('key'), value: Buffer.from('value') }
     const all = typeof content === 'number' ? Array.from({ length: content }, () => filler) : content.map(recordOf)
-    const records = all.map((record, offsetDelta) => ({ ...record, offsetDelta, timestamp }))
+    const records = all.map((record, offsetDelta) => ({ ...record, offsetDelta, timestamp: BigInt(this.timestampMs) }))
     const ofProducer = producer && { producerId: BigInt(producer.id), producerEpoch: producer.epoch, baseSequence: 0 }
     log.append(buildBatch({ baseOffset, leaderEpoch, records, ...ofProducer, transactional: producer !== undefined }))
     if (producer) this.#open.push({ log, producerId: producer.id, first: baseOffset, commits })

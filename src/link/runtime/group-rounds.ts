@@ -1,6 +1,7 @@
 /** Builds the rounds of the group offset syncs for one connection of a link. Promote previews use the same parts. */
 import type { Uuid } from '../../core/uuid.ts'
 import type { TaskError } from '../api/statuses.ts'
+import { setsOf } from '../config/consistency-configs.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import { groupFiltersOf } from '../config/name-filters.ts'
 import { groupPrefixOf } from '../config/topic-rules.ts'
@@ -117,6 +118,7 @@ export function groupsOf(parts: Parts, link: Omit<GroupSyncingLink, 'status'>, k
     },
     states: link.groupStates,
     groupPrefix: groupPrefixOf(configs),
+    sets: setsOf(configs.overrides),
     stateMaxAgeMs: configs.must('group.sync.state.max.age.ms'),
   }
 }

@@ -23,7 +23,16 @@ export interface Absence {
   readonly boundOffset: number
 }
 
+interface BoundQuery {
+  readonly rewindMaxMs: number
+  isMirrored(topic: string): boolean
+  /** A group of a consistency set commits only in transactions, so no reset has placed it among old records. */
+  isInSet(group: string): boolean
+  readonly signal: AbortSignal
+}
+
 interface Found extends Absence {
+  readonly group: string
   readonly commit: GroupOffset
   boundOffset: number
 }
@@ -45,7 +54,7 @@ export class FirstCommits {
       if (!before) continue
       const known = new Set(before.map(placeText))
       for (const commit of offsets.filter(each => !known.has(placeText(each)))) {
-        const found = { commit, absentMs: last.timeMs, boundOffset: 0 }
+        const found = { group, commit, absentMs: last.timeMs, boundOffset: 0 }
         this.#found.set(group, (this.#found.get(group) ?? new Map<string, Found>()).set(placeText(commit), found))
         this.#unbounded.push(found)
       }
@@ -56,14 +65,7 @@ export class FirstCommits {
    * Searches the source for the new findings, because a failover cannot. Without a result, the group may return to the log
    * start offset. Kafka Streams dates repartitioned records by event time, and deletes them once they are processed.
    */
-  async bound(
-    source: SourceCluster,
-    {
-      rewindMaxMs,
-      isMirrored,
-      signal,
-    }: { rewindMaxMs: number; isMirrored(topic: string): boolean; signal: AbortSignal },
-  ): Promise<void> {
+  async bound(source: SourceCluster, { rewindMaxMs, isMirrored, isInSet, signal }: BoundQuery): Promise<void> {
     const due = this.#unbounded
       .splice(0)
       .filter(({ commit }) => rewindMaxMs > 0 && isMirrored(commit.topic) && !isRepartitionTopic(commit.topic))
@@ -75,7 +77,8 @@ export class FirstCommits {
       const [first = 0, recent = 0] = await Promise.all([offsetAt('earliest'), offsetAt({ timestampMs })]).catch(
         () => [],
       )
-      if (recent > first) found.boundOffset = Math.min(recent, offset)
+      const readsOldRecords = offset < recent && isInSet(found.group)
+      if (recent > first && !readsOldRecords) found.boundOffset = Math.min(recent, offset)
     })
   }
 

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../core/async/clock.ts'
 import type { TaskError } from '../../api/statuses.ts'
+import type { ConsistencySet } from '../../config/consistency-configs.ts'
 import { isSelectedFor, type NameFilter, type TopicType } from '../../config/name-filters.ts'
 import type { Destination, GroupOffset, MirrorLogState, SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
 import { taskErrorOf } from '../sync-task.ts'
@@ -24,6 +25,7 @@ export interface GroupsToSyncParts {
   readonly peerFilters: readonly NameFilter[] | undefined
   /** Prepended to a source group's id to form its local id. */
   readonly groupPrefix: string
+  readonly sets?: readonly ConsistencySet[]
   /** Called when commits for the link's mirrors have been read, which a new round can then cover. */
   readonly onRead?: () => void
   /** Set for a final sync and its preview. */
@@ -81,9 +83,10 @@ export async function groupsToSync(
   onOffsets?.(found.offsets)
   const used = Map.groupBy([...found.offsets.values()].flat(), ({ topic }) => topic)
   const isMirrored = (name: string): boolean => of.topics.some(({ remoteTopic }) => remoteTopic === name)
+  const isInSet = (group: string): boolean => parts.sets?.some(({ groups }) => groups.includes(group)) === true
   const [confirmed] = await Promise.all([
     used.size + knownGroups.length > 0 ? of.confirmed() : { names: new Set(), errors: [] },
-    firstCommits?.bound(source, { rewindMaxMs: parts.states.points.kept.rewindMaxMs, isMirrored, signal }),
+    firstCommits?.bound(source, { rewindMaxMs: parts.states.points.kept.rewindMaxMs, isMirrored, isInSet, signal }),
   ])
   const topics = of.topics.filter(({ topic }) => confirmed.names.has(topic))
   // No node can read a reassigned partition. The round omits it only once it has failed, because it would otherwise

@@ -5,6 +5,7 @@
 import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { coded } from '../../../../core/vocabulary/warnings.ts'
+import { uncommittedWarnings } from '../../../consistency/uncommitted-starts.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
 import type { FailoverRecord, PlannedPartition, PlannedSet } from '../../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../../state/records/link-record.ts'
@@ -22,7 +23,7 @@ import { type FinalSync, lastSync, previewOffsetsForFailover, syncOffsetsForFail
 import { findOmittedPartitions } from './omitted-partitions.ts'
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts'
 import { planSets } from './plan-sets.ts'
-import { schemaFindings, suggestProgressTopics, unrewoundWarnings } from './plan-warnings.ts'
+import { type MirrorWarnings, schemaFindings, suggestProgressTopics, unrewoundWarnings } from './plan-warnings.ts'
 import { selectedCreations } from './unfinished-creations.ts'
 
 type Context = StopContext & Pick<OperationContext, 'throttledCreations'>
@@ -75,9 +76,11 @@ export async function planFailover(
   const setOf = await planSets(context, linkId, request, recovery)
   const unrewound = unrewoundWarnings(context, link, request, recovery)
   const cleared = clearedOffsetWarnings(context.desired, linkId)
+  const ofCuts: MirrorWarnings = record => uncommittedWarnings(context.desired, record)
   const checks = [
     unrewound,
     cleared,
+    ofCuts,
     ...(validateOnly ? [suggestProgressTopics(context, linkId, topics)] : []),
     ofSchemas,
   ]
