@@ -2,17 +2,22 @@
 
 import { createAcls, deleteAcls, describeAcls } from '../../kafka/client/acl-requests.ts'
 import type { BrokerClient } from '../../kafka/client/broker-client.ts'
-import { requestCluster } from '../../kafka/client/cluster-requests.ts'
+import { featureLevel, requestCluster } from '../../kafka/client/cluster-requests.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
 import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../../kafka/client/partition-requests.ts'
 import { partitionSizes } from '../../kafka/client/partition-sizes.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { perBroker } from '../../kafka/client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../../kafka/client/source-error-of.ts'
-import { type UnfinishedTransaction, unfinishedTransactions } from '../../kafka/client/unfinished-transactions.ts'
+import {
+  findTransactions,
+  type UnfinishedTransaction,
+  unfinishedTransactions,
+} from '../../kafka/client/unfinished-transactions.ts'
 import { describeClientQuotas, describeScramUsers } from '../../kafka/client/user-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { DescribeClusterApi } from '../../kafka/protocol/messages/60-describe-cluster.ts'
+import { ListTransactionsApi } from '../../kafka/protocol/messages/66-list-transactions.ts'
 import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../../link/ports/index.ts'
 import { onNewConnection } from './topic-requests.ts'
 
@@ -35,6 +40,7 @@ export function sourceAdmin({ pool, brokers: client, connections, timeout }: Kaf
     partitionSize: led => timeout.run(stop => sizeOf(led.leader, led, stop)),
     lastTimestamps: (topics, signal) => timeout.run(stop => lastTimestamps(pool, topics, stop), signal),
     unfinishedTransactions: signal => timeout.run(stop => ofAllCoordinators(pool, stop), signal),
+    version2TransactionalIds: signal => timeout.run(stop => version2TransactionalIds(pool, stop), signal),
     ownUserNames: () => pool.userNames(),
     scramUsers: signal => timeout.run(stop => pool.sendToAny(to => describeScramUsers(to, stop), stop), signal),
     clientQuotas: signal => timeout.run(stop => clientQuotas(pool, stop), signal),
@@ -44,6 +50,21 @@ export function sourceAdmin({ pool, brokers: client, connections, timeout }: Kaf
 async function ofAllCoordinators(pool: BrokerPool, signal: AbortSignal): Promise<UnfinishedTransaction[]> {
   const listings = pool.brokers.map(async ({ id }) => unfinishedTransactions(await pool.sharedTo(id, signal), signal))
   return (await Promise.allSettled(listings)).flatMap(listing => (listing.status === 'fulfilled' ? listing.value : []))
+}
+
+async function version2TransactionalIds(pool: BrokerPool, signal: AbortSignal): Promise<string[]> {
+  // A broker without ListTransactions may also lack the version of ApiVersions that has the features.
+  const level = await pool.sendToAny(
+    async to => (to.versionFor(ListTransactionsApi.key) === undefined ? 0 : featureLevel(to, 'transaction.version')),
+    signal,
+  )
+  if ((level ?? 0) < 2) return []
+  const listings = pool.brokers.map(async ({ id }) => {
+    const response = await findTransactions(await pool.sharedTo(id, signal), {}, signal)
+    check(response, 'listing transactions')
+    return response.transactionStates.map(({ transactionalId }) => transactionalId)
+  })
+  return (await Promise.all(listings)).flat()
 }
 
 function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | undefined> {

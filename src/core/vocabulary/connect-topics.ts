@@ -5,8 +5,12 @@ export const CONNECT_OFFSETS = /(connect|debezium|dbz|source).*[-_.]offsets?([-_
 
 export const isMskConnectOffsets = (topic: string): boolean => topic.startsWith('__amazon_msk_connect_offsets_')
 
-/** Stricter than `CONNECT_OFFSETS`, because a topic that is taken for the status topic gets no mirror. */
+/** Stricter than `CONNECT_OFFSETS`, for decisions that a link takes by itself. */
 const OF_CONNECT = /(^|[-_.]|kafka)(connect|debezium|dbz)([-_.]|$)/i
+
+/** True if the name leaves little doubt. `CONNECT_OFFSETS` also matches names such as `resource-offsets`. */
+export const isConnectOffsets = (topic: string): boolean =>
+  isMskConnectOffsets(topic) || (CONNECT_OFFSETS.test(topic) && (OF_CONNECT.test(topic) || topic.startsWith('mm2-')))
 
 /** True for the `status.storage.topic` of the workers whose offsets topic is among `others`. */
 export function isConnectStatus(topic: string, others: readonly string[]): boolean {

@@ -371,6 +371,15 @@ const rows = {
     appliesTo: 'unstopped',
     isAdvisory: true,
   },
+  NO_CONSISTENCY_SET: {
+    level: 'DEGRADED',
+    words: 'without a consistency set',
+    cause:
+      'A synced group commits its offsets in transactions, and [belongs to no set](../reference/exactly-once.md#applications-without-a-set).',
+    remedy: 'Name a set for its application, or list the group in `mirror.consistency.declined.groups`.',
+    appliesTo: 'unstopped',
+    isAdvisory: true,
+  },
   CUT_STALLED: {
     level: 'DEGRADED',
     words: 'held back at an old cut',

@@ -30,6 +30,7 @@ const rows = {
   GroupOffsetUpkeep: { isHidden: true },
   RecoveryPoints: { isHidden: true },
   ConsistentCuts: { isHidden: true },
+  MissingSets: { isHidden: true },
   Watchdog: { isHidden: true, isLocal: true },
   SourceActivity: { isHidden: true },
   StrandedRecords: { isHidden: true },

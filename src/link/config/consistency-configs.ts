@@ -7,6 +7,7 @@ import { isSelectedFor, parseNameFilters } from './name-filters.ts'
 
 export const SETS_KEY = 'mirror.consistency.sets'
 export const HOLD_KEY = 'mirror.consistency.hold.max.ms'
+export const DECLINED_KEY = 'mirror.consistency.declined.groups'
 export const DEFAULT_HOLD_MS = 900_000
 
 /** The topics and groups of one application, by their names at the source. */
@@ -116,7 +117,19 @@ export function setsConflict(properties: Properties): { key: string; problem: st
         sets.some(set => selectsTopic(set, topic)),
       ),
     )
-  const problem = [
+  const ofProgress =
+    progress &&
+    `has the progress topic ${progress}, which would wait for the cut while the cut waits for it. ` +
+      'Remove it from one of the two properties'
+  const problem = linkProblem(properties) ?? ofProgress
+  return problem === undefined ? undefined : { key: SETS_KEY, problem }
+}
+
+/** False if the link's other properties rule out every set. */
+export const allowsSets = (properties: Properties): boolean => linkProblem(properties) === undefined
+
+const linkProblem = (properties: Properties): string | undefined =>
+  [
     properties.get('link.mode') === 'SOURCE' && 'belongs to the link at the destination, which has the mirrors',
     forwardsProduce(properties) &&
       `cannot be combined with ${FORWARDING_KEY}, because a failover would drop forwarded records that were ` +
@@ -124,12 +137,7 @@ export function setsConflict(properties: Properties): { key: string; problem: st
     properties.get('mirror.unclean.truncation.policy') === 'truncate' &&
       'cannot be combined with mirror.unclean.truncation.policy=truncate, which could take back a part of a cut. ' +
         'Use fail, or remove the sets until the mirror has been truncated',
-    progress !== undefined &&
-      `has the progress topic ${progress}, which would wait for the cut while the cut waits for it. ` +
-        'Remove it from one of the two properties',
   ].find(text => text !== false)
-  return problem === undefined ? undefined : { key: SETS_KEY, problem }
-}
 
 /** Without the sync, a promote would not move the group, and the link could not tell its own offsets from a client's. */
 export function unsyncedGroupProblem(properties: Properties, { groups }: ConsistencySet): string | undefined {

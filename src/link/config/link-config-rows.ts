@@ -138,7 +138,17 @@ const syncRows = {
       "Source topics that hold an application's positions, such as offset.storage.topic of Kafka Connect. " +
       'Their mirrors never run ahead of the other mirrors, and wait while one of those is paused or has failed.',
   }),
+  'mirror.progress.topics.detect.enable': booleanRow({
+    default: true,
+    doc: 'Also treats a topic as a progress topic if it has the name of an offsets topic of Kafka Connect.',
+  }),
   'mirror.consistency.sets': setsRow,
+  'mirror.consistency.declined.groups': listRow({
+    default: [],
+    doc:
+      'Source groups that commit in transactions and need no consistency set, or * for all. ' +
+      'Any other such group without a set degrades the link.',
+  }),
   'mirror.consistency.hold.max.ms': ms(
     DEFAULT_HOLD_MS,
     'How long records may keep arriving beyond a cut that does not advance. The set then gives up its cut, and shows them.',

@@ -22,6 +22,7 @@ import { choosePoint } from '../tasks/groups/choose-point.ts'
 import { FOREIGN_STATES, type GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { taskErrorOf } from '../tasks/sync-task.ts'
 import { LinkTopics, type LinkWithTopics } from './link-topics.ts'
+import { MissingSets } from './missing-sets.ts'
 import { Outlines } from './outlines.ts'
 import { lagProblem, unprotectedTopics } from './outside-output.ts'
 import { covers, isDecided, membersOf, type SetMembers } from './set-members.ts'
@@ -46,6 +47,7 @@ const CHECKED_MS = 10_000
 
 export class LinkSets {
   readonly outlines: Outlines
+  readonly missing: MissingSets
   readonly #parts: EngineParts
   readonly #link: LinkWithSets
   readonly #trackers = new Map<string, SetTracker>()
@@ -63,6 +65,7 @@ export class LinkSets {
   constructor(parts: EngineParts, link: LinkWithSets) {
     this.#parts = parts
     this.#link = link
+    this.missing = new MissingSets(parts, link)
     this.topics = new LinkTopics(parts, link)
     this.outlines = new Outlines(parts, (topicId, partition) => {
       const record = [...parts.desired.mirrorsOfTopic(topicId)].find(({ linkId }) => linkId === link.linkId)

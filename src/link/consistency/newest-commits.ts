@@ -16,6 +16,9 @@ interface Commit {
   readonly at: number
   /** Undefined for a commit outside a transaction, and empty if only a stored cut vouches for it. */
   readonly producerId: string | undefined
+  readonly producerEpoch?: number
+  /** True if its marker has a later epoch. */
+  readonly isVersion2?: boolean
 }
 
 /** Ever longer ends of a partition are read, until the commits are found. A scan that times out continues at `next`. */
@@ -102,10 +105,12 @@ async function readOn({ read, endOffset: to }: OffsetsLog, scan: Scan): Promise<
 
 function note({ groups, newest, open }: Scan, buffer: Buffer, header: BatchHeader): void {
   const producerId = String(header.producerId)
+  const { producerEpoch } = header
   if (isControl(header)) {
     const committed = decodeControlRecord(buffer, header)?.type === 'commit' ? open.get(producerId) : undefined
     for (const [group, commit] of committed ?? [])
-      if (commit.at > (newest.get(group)?.at ?? -1)) newest.set(group, commit)
+      if (commit.at > (newest.get(group)?.at ?? -1))
+        newest.set(group, { ...commit, isVersion2: producerEpoch !== commit.producerEpoch })
     open.delete(producerId)
     return
   }
@@ -114,7 +119,7 @@ function note({ groups, newest, open }: Scan, buffer: Buffer, header: BatchHeade
     if (group === undefined || !groups.includes(group)) continue
     const at = record.offset
     if (isTransactional(header))
-      open.set(producerId, (open.get(producerId) ?? new Map()).set(group, { at, producerId }))
+      open.set(producerId, (open.get(producerId) ?? new Map()).set(group, { at, producerId, producerEpoch }))
     else newest.set(group, { at, producerId: undefined })
   }
 }

@@ -17,6 +17,7 @@ export class FakeSourceAdmin implements SourceAdmin {
   /** By producer id, the timestamp of its last record. */
   readonly producers = new Map<bigint, number>()
   transactions: { transactionalId: string; topics: string[] }[] = []
+  version2Ids: string[] = []
   users: string[] = []
   ownUsers: string[] = []
   hasAlter = true
@@ -53,6 +54,10 @@ export class FakeSourceAdmin implements SourceAdmin {
 
   async unfinishedTransactions(): Promise<{ transactionalId: string; topics: string[] }[]> {
     return this.transactions
+  }
+
+  async version2TransactionalIds(): Promise<string[]> {
+    return this.version2Ids
   }
 
   async logEndOffsets(topics: readonly string[]): Promise<Map<string, number[]>> {

@@ -136,7 +136,7 @@ export interface SourceProducer {
   send(topic: Pick<SourceTopic, 'name' | 'topicId'>, batch: ForwardedBatch, signal: AbortSignal): Promise<ForwardResult>
 }
 
-/** The administrative requests that only a cutover or a comparison sends to a source. Every method rejects with SourceError. */
+/** The administrative requests that only a cutover or a check sends to a source. Every method rejects with SourceError. */
 export interface SourceAdmin {
   /** Whether the link's principal has Alter on the cluster. Undefined if the source does not report it. */
   mayAlterAcls(signal: AbortSignal): Promise<boolean | undefined>
@@ -161,6 +161,8 @@ export interface SourceAdmin {
   unfinishedTransactions(
     signal: AbortSignal,
   ): Promise<readonly { transactionalId: string; topics: readonly string[] }[]>
+  /** Empty unless the source has the feature `transaction.version=2`. Omits the ids that the link may not describe. */
+  version2TransactionalIds(signal: AbortSignal): Promise<readonly string[]>
   /** The users that the link authenticates as, without `User:`. Empty if its credentials do not reveal one. */
   ownUserNames(): Promise<readonly string[]>
   scramUsers(signal: AbortSignal): Promise<ScramUsers>

@@ -32,7 +32,7 @@ import type { WithheldChanges } from '../tasks/acls/withheld-changes.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
 import { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import type { ReportOf } from '../tasks/recovery/mirrored-offsets.ts'
-import { RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
+import { isFollowedProgress, RecoveryPoints } from '../tasks/recovery/recovery-points.ts'
 import type { SelectedTopics } from '../tasks/recovery/unmirrored-topics.ts'
 import { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import type { SyncTask } from '../tasks/sync-task.ts'
@@ -89,6 +89,7 @@ export class LinkRuntime {
   #heldBackBeforeMs = 0
   /** This node was the link coordinator in the last round. */
   #coordinated = false
+  #hadProgressTopic = false
   #closed = false
 
   /** By the current records, and the peer's status as it was last read. */
@@ -207,6 +208,10 @@ export class LinkRuntime {
       await this.#connect(link)
       this.#coordinate()
       if (this.schemas.changed()) this.task('SchemaSync')?.start()
+      // The task would not notice the link's first progress topic until its next round.
+      const hasProgressTopic = mirrors.some(record => isFollowedProgress(this.#configs, record))
+      if (hasProgressTopic && !this.#hadProgressTopic) this.task('RecoveryPoints')?.start()
+      this.#hadProgressTopic = hasProgressTopic
       await this.#applyMirrors(mirrors)
     })
   }

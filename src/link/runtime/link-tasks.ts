@@ -8,6 +8,7 @@ import type { LinkConfigs } from '../config/link-configs.ts'
 import { takesRecoveryPoints } from '../config/recovery-configs.ts'
 import { copiedTopicConfigs } from '../config/topic-rules.ts'
 import type { LinkSets } from '../consistency/link-sets.ts'
+import { MISSING_SETS_PERIOD_MS } from '../consistency/missing-sets.ts'
 import type { MirrorTopic } from '../mirror/mirror-topic.ts'
 import { type SourceCluster, SourceError } from '../ports/index.ts'
 import { topicOrigins } from '../remote/status/chain-rules.ts'
@@ -137,6 +138,13 @@ export function linkTasks(parts: EngineParts, link: TaskedLink): readonly SyncTa
       periodMs: link.sets.periodMs,
       work: signal => link.sets.work(link.source, signal),
       isConfigured: link.sets.isConfigured,
+    },
+    MissingSets: {
+      periodMs: () => MISSING_SETS_PERIOD_MS,
+      retryMs: () => Number.POSITIVE_INFINITY,
+      work: signal => link.sets.missing.check(link.source, signal).then(() => []),
+      isConfigured: () =>
+        link.health.state === 'ACTIVE' && !link.configs.must('cluster.link.paused') && link.sets.missing.isConfigured(),
     },
     AclSync: {
       periodMs: () => link.configs.must('acl.sync.ms'),

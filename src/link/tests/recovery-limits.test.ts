@@ -229,16 +229,16 @@ test('a progress topic is promoted together with its data', async () => {
   deepEqual(fixture.boundsOf('connect-offsets'), [0, 1])
 })
 
-test('the property is suggested for a topic that looks like the offsets topic of Connect', async () => {
+test('the property is suggested for a topic that only may be the offsets topic of Connect', async () => {
   const fixture = await RecoveryFixture.start({ 'mirror.progress.topics': 'dbz_offsets,misspelled' })
   const suggested: string[] = []
-  for (const topic of ['connect-offsets', 'my_connect_offsets', 'dbz_offsets', 'carbon-offsets', 'connect-configs']) {
+  for (const topic of ['connect-offsets', 'my_connect_offsets', 'source-offsets', 'dbz_offsets', 'carbon-offsets']) {
     fixture.source.addTopic(topic, 1)
     const { warnings } = await fixture.engine.createMirror('west', mirrorRequest(topic))
     if (textsOf(warnings).some(text => text.includes('mirror.progress.topics'))) suggested.push(topic)
   }
-  deepEqual(suggested, ['connect-offsets', 'my_connect_offsets'])
-  const request = { selection: { names: ['connect-offsets'] }, validateOnly: true }
+  deepEqual(suggested, ['source-offsets'])
+  const request = { selection: { names: ['source-offsets'] }, validateOnly: true }
   const [row] = await fixture.engine.alterMirrors('west', 'failover', request)
   match(textsOf(row?.warnings).join(), /Add it to the link property mirror\.progress\.topics/)
   match(textsOf(row?.warnings).join(), /does not mirror: misspelled\./)

@@ -21,6 +21,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly missedObjective?: string | undefined
   /** Describes the mirror topics whose creation waits for a quota. */
   readonly throttledCreations?: string | undefined
+  /** Describes the exactly-once applications that have no consistency set. */
+  readonly missingSets?: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -48,6 +50,7 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     ...condition('FORWARDING_AT_RISK', link.forwardingRisks?.join(' ') || undefined),
     ...condition('RECOVERY_POINT_TOO_OLD', link.missedObjective),
     ...condition('CREATION_THROTTLED', link.throttledCreations),
+    ...condition('NO_CONSISTENCY_SET', link.missingSets),
   ]
   for (const { code, message } of ofLink) found.set(code, empty(code, message))
   for (const { mirrorTopicName: topic, health } of link.mirrors)

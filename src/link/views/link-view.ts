@@ -49,6 +49,7 @@ export function linkView(
       forwardingRisks: forwarded.length > 0 ? (context.destination.fence?.forwarding?.risks(forwarded) ?? []) : [],
       missedObjective: recoveryPoint && missedObjective(recoveryPoint),
       throttledCreations: context.throttledCreations.describe(link.linkId),
+      missingSets: context.runtime(link.linkId)?.sets.missing.problem,
       cutover: runningCutoverText(link.cutover),
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),

@@ -1,12 +1,14 @@
 /** The consistency sets that a plan proposes, from what the source shows of its Streams applications. */
 import { deepStrictEqual, doesNotMatch, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { SETS_KEY, setsOf } from '../../link/config/consistency-configs.ts'
+import { DECLINED_KEY, SETS_KEY, setsOf } from '../../link/config/consistency-configs.ts'
 import { parseLinkConfigs } from '../../link/config/link-configs.ts'
-import { type Proposal, proposeSets, withProposedSets } from './consistency-sets.ts'
+import { type Proposal, proposeSets } from './consistency-sets.ts'
+import { linkEntry } from './files/link-entry.ts'
 import { writingOf } from './files/runbook.ts'
 import { failoverStep } from './files/standby-runbook.ts'
 import type { Plan } from './plan.ts'
+import { withOffsetsGrant } from './scan/missing-grants.ts'
 import {
   type StreamsApplication,
   type StreamsScan,
@@ -42,6 +44,7 @@ function planOf({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*'
     .concat(streams.writtenTogether.flat())
   const source = {
     streams,
+    access: { bootstrapServers: 'a:1' },
     topics: [...names, ...unselected].map(name => ({ name })),
     selected: names.filter(name => !unselected.includes(name)).map(name => ({ name })),
     groupFilters: [{ name: group, patternType: 'LITERAL', filterType: 'INCLUDE', topicTypes: [] }],
@@ -52,8 +55,10 @@ function planOf({ mode = 'joined', hidesTopics, connectOffsets = [], group = '*'
     applications: { connectOffsets, streams: [] },
     hidesTopics: hidesTopics ?? false,
   }
-  return { ...facts, nodes: [], request: { link: 'west', directory: 'plan' } } as unknown as Plan
+  return { ...facts, nodes: [], request: { link: 'west', directory: 'plan', selection: new Map() } } as unknown as Plan
 }
+
+const configsOf = (plan: Plan) => (linkEntry(plan, new Map()) as { configs: Record<string, unknown> }).configs
 
 const proposal = (facts: Case): Proposal => proposeSets(planOf(facts))
 
@@ -93,7 +98,7 @@ test('a set has the inputs, the outputs and a prefix, and the finding names what
   ])
 })
 
-test('applications that share a topic form one set, and a link accepts the uncommented line', () => {
+test("applications that share a topic form one set, which the plan's link has", () => {
   const applications = [
     application('a', ['in'], ['x']),
     application('a-b', ['other'], []),
@@ -109,11 +114,33 @@ test('applications that share a topic form one set, and a link accepts the uncom
       groups: ['a', 'c', 'd'],
     },
   ])
-  const file = 'configs:\n  bootstrap.servers: a:1\n'
-  const [, value = ''] = /^ {2}# mirror\.consistency\.sets: '(.*)'$/m.exec(withProposedSets(file, sets)) ?? []
+  const value = JSON.stringify(configsOf(planOf({ applications }))[SETS_KEY])
   const { configs } = parseLinkConfigs(new Map(Object.entries({ 'bootstrap.servers': 'a:1', [SETS_KEY]: value })))
   deepStrictEqual(setsOf(configs.overrides), sets)
-  strictEqual(withProposedSets(file, []), file)
+  strictEqual(configsOf(planOf({ applications, mode: 'client' }))[SETS_KEY], undefined)
+})
+
+test('a set gets READ on __consumer_offsets if the source denies it', () => {
+  const on = (name: string, operation: 'READ' | 'DESCRIBE') =>
+    ({ resource: 'TOPIC', name, patternType: 'LITERAL', operations: [operation] }) as const
+  const denied = planOf({ deniesOffsets: true })
+  const { sets, findings } = proposeSets(denied)
+  strictEqual(sets.length, 1)
+  match(findings[0]?.message ?? '', /needs READ on the topic __consumer_offsets, which exposes/)
+  deepStrictEqual(withOffsetsGrant([on('__consumer_offsets', 'DESCRIBE'), on('events', 'READ')], denied.source), [
+    on('events', 'READ'),
+    on('__consumer_offsets', 'READ'),
+  ])
+  deepStrictEqual(withOffsetsGrant([on('*', 'READ')], denied.source), [on('*', 'READ')])
+  deepStrictEqual(withOffsetsGrant([], planOf({}).source), [])
+})
+
+test('a migration of transactional topics declines the sets', () => {
+  const plan = planOf({ applications: [] })
+  const source = { ...plan.source, selected: [{ name: 'ledger', isTransactional: true }] }
+  const declined = (purpose: string) =>
+    configsOf({ ...plan, source, request: { ...plan.request, purpose } } as unknown as Plan)[DECLINED_KEY]
+  deepStrictEqual([declined('migration'), declined('disaster-recovery')], ['*', undefined])
 })
 
 test('an application that does not qualify gets one reason, unless the link copies none of its topics', () => {
@@ -137,7 +164,6 @@ test('an application that does not qualify gets one reason, unless the link copi
     [{ writtenTogether: [['events', 'audit']], connectOffsets: ['audit'] }, /audit is a progress topic/],
     [{ connectOffsets: ['events'] }, /events is a progress topic/],
     [{ deniesOffsets: undefined }, /unknown whether the link may read/],
-    [{ deniesOffsets: true }, /lacks READ on the topic __consumer_offsets/],
   ] satisfies [Case, RegExp][]) {
     const { sets, findings } = proposal(facts)
     deepStrictEqual([sets, findings.length], [[], 1])
@@ -171,6 +197,6 @@ test('the topics that are written together are those of one transactional id', (
 
 test("a runbook's failover explains the fallback only if the plan has a set, and never consents to it", () => {
   const text = (facts: Case): string => failoverStep(writingOf(planOf(facts), undefined)).parts.join('\n')
-  match(text({}), /^lockstep failover --context \S+$.*would not end at its cut.*`--allow-fallback`/ms)
+  match(text({}), /^lockstep failover --context \S+$.*would not end at its cut.*`--accept CUT_NOT_USED`/ms)
   doesNotMatch(text({ mode: 'client' }), /fallback/)
 })

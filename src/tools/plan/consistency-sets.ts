@@ -1,10 +1,10 @@
-/** Proposes a consistency set for each Kafka Streams application that qualifies, and says why another does not. */
+/** Finds a consistency set for each Kafka Streams application that qualifies, and says why another does not. */
 
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { type Finding, finding } from '../../core/vocabulary/findings.ts'
 import { topicNameProblem } from '../../link/config/config-values.ts'
-import { type ConsistencySet, DEFAULT_HOLD_MS, SETS_KEY } from '../../link/config/consistency-configs.ts'
+import { type ConsistencySet, DEFAULT_HOLD_MS } from '../../link/config/consistency-configs.ts'
 import { isSelected } from '../../link/config/name-filters.ts'
 import type { PlanDraft } from './plan.ts'
 import type { StreamsApplication } from './scan/streams-scan.ts'
@@ -53,6 +53,9 @@ export function proposeSets(plan: SetFacts): Proposal {
   const hint =
     'Check that the set has every output topic, because the source shows only recent transactions.' +
     (unchecked.length > 0 ? ` The producers of ${listed(unchecked, 5)} are unknown.` : '')
+  const ofGrant = streams?.deniesOffsets
+    ? ' The set needs READ on the topic __consumer_offsets, which exposes the offsets of all groups.'
+    : ''
   const proposed = proposals.map(({ members, set: { groups, topics } }) => {
     const own = new Set(members.flatMap(ownTopicsOf))
     const related = [...new Set(members.flatMap(topicsOf))].filter(name => !own.has(name))
@@ -60,12 +63,12 @@ export function proposeSets(plan: SetFacts): Proposal {
       related.length > 0
         ? ` It includes ${listed(related, 5)}, which other transactional producers of its topics write.`
         : ''
-    const message = `With Kafka Streams 4.0 or later, ${listed(groups)} can fail over exactly once. The plan proposes a consistency set of ${listed(topics)}.`
-    return finding('INFO', SUBJECT, message + ofRelated + sizingText(plan, topics), hint)
+    const message = `With Kafka Streams 4.0 or later, ${listed(groups)} can fail over exactly once. The plan enables a consistency set of ${listed(topics)}.`
+    return finding('INFO', SUBJECT, message + ofRelated + ofGrant + sizingText(plan, topics), hint)
   })
   const refused = [...byBlocker].flatMap(([blocker, all]) => {
     const ids = all.map(({ id }) => id)
-    const message = `The plan proposes no consistency set for ${listed(ids, 5)}, because ${blocker}.`
+    const message = `The plan enables no consistency set for ${listed(ids, 5)}, because ${blocker}.`
     return blocker === undefined ? [] : finding('INFO', SUBJECT, message)
   })
   return { sets: proposals.map(({ set }) => set), findings: [...proposed, ...refused] }
@@ -108,8 +111,6 @@ function blockerOf(plan: SetFacts, application: Candidate, selected: ReadonlySet
     progress !== undefined && `${progress} is a progress topic of the link`,
     topicNameProblem(id) !== undefined && 'such an application id cannot name a set',
     deniesOffsets === undefined && 'it is unknown whether the link may read the topic __consumer_offsets',
-    deniesOffsets === true &&
-      'the link lacks READ on the topic __consumer_offsets. That permission exposes the offsets of all groups, so grant it yourself, and plan again',
   ].find(text => text !== false)
 }
 
@@ -137,14 +138,4 @@ function setOf({ source }: SetFacts, members: readonly Candidate[]): Consistency
     .flatMap(({ id, internal }) => (internal.length > 0 ? `${id}-` : []))
     .filter(prefix => !foreign.some(name => name.startsWith(prefix)))
   return { name: groups[0] ?? '', topics: [...[...topics].sort(), ...prefixes.map(prefix => `${prefix}*`)], groups }
-}
-
-/** Adds the sets as a comment to a links file, which must end with the link's configs. */
-export function withProposedSets(linksFile: string, sets: readonly ConsistencySet[]): string {
-  if (sets.length === 0) return linksFile
-  const indent = /^ +(?=bootstrap\.servers:)/m.exec(linksFile)?.[0] ?? ''
-  return (
-    `${linksFile}${indent}# To fail over exactly once, check the topics and uncomment the next line (docs/reference/exactly-once.md).\n` +
-    `${indent}# ${SETS_KEY}: '${JSON.stringify({ sets })}'\n`
-  )
 }

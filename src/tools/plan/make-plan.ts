@@ -16,7 +16,14 @@ import type { Plan, PlanDraft } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
 import type { NodeAddress, PlanRequest } from './plan-request.ts'
 import { type ClusterScan, hasTopicWildcard, scanCluster } from './scan/cluster-scan.ts'
-import { deniesAnyTopic, destinationGrants, hidesTopic, sourceGrants, withCanaryGrant } from './scan/missing-grants.ts'
+import {
+  deniesAnyTopic,
+  destinationGrants,
+  hidesTopic,
+  sourceGrants,
+  withCanaryGrant,
+  withOffsetsGrant,
+} from './scan/missing-grants.ts'
 import { type SourceScan, scanSource } from './scan/source-scan.ts'
 import { HIDDEN_TOPIC } from './scan/topic-inventory.ts'
 import { usedIds } from './scan/used-ids.ts'
@@ -113,7 +120,7 @@ async function draftOf(facts: Omit<PlanDraft, OfMode>, choice: ModeChoice): Prom
     ...chooseNodeIds(addresses, earlier, used?.ids ?? []),
     knowsControllerIds: used?.hasControllers ?? true,
     grants: {
-      ...facts.grants,
+      source: setTopics.length > 0 ? withOffsetsGrant(facts.grants.source, source) : facts.grants.source,
       destination: request.purpose === 'migration' ? ofDestination : withCanaryGrant(ofDestination),
     },
   }

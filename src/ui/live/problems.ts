@@ -31,6 +31,7 @@ const TABS: Readonly<Record<string, string>> = {
   TASK_FAILING: '/tasks',
   CUTOVER_IN_PROGRESS: '/cutover',
   RECOVERY_POINT_TOO_OLD: '',
+  NO_CONSISTENCY_SET: '',
 }
 
 const LINK_ERRORS: Readonly<Record<string, string>> = { FAILED: 'has failed', UNAVAILABLE: 'is unavailable' }

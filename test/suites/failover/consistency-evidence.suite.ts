@@ -3,9 +3,15 @@
  * application and link in joined mode, and Java consumers judge the result of its failover.
  */
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { readLinksFiles } from '../../../src/cli/commands/apply/links-file.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
+import { repositoryRoot } from '../../support/cache.ts'
+import { runTool } from '../../support/child-process.ts'
 import { committedIn, Meter, POLL } from '../../support/consistency/meter.ts'
 import { type MirrorSite, SteppedBank } from '../../support/consistency/stepped-bank.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -96,6 +102,29 @@ describe('side by side', { skip, concurrency: 4 }, () => {
     equal(await meter.audit(row), 1020)
     equal(row.consistency?.is_consistent, false)
     match(row.consistency.reason ?? '', /burst-alerts/)
+  })
+
+  test("the status names an application without a set, until the link has the plan's set", async t => {
+    const meter = await open('unnamed')
+    const causes = async (): Promise<string> =>
+      (await lockstep(site.node, ['status', '--link', meter.name, '-o', 'json'])).stdout
+    await meter.link.alter({ 'mirror.consistency.sets': '' })
+    const directory = await mkdtemp(join(tmpdir(), 'lockstep-plan-'))
+    t.after(() => rm(directory, { recursive: true }))
+    const options = 'plan --for disaster-recovery --mode standalone --topics unnamed-* --groups unnamed --sample 1s'
+    const places = ['--source-bootstrap-server', source.bootstrap, '--directory', join(directory, 'dr')]
+    const program = join(repositoryRoot, 'src/bin/lockstep.ts')
+    const planned = await runTool(process.execPath, [program, ...options.split(' '), ...places])
+    match(planned.stdout, /exactly once/, planned.stdout + planned.stderr)
+    const sets = readLinksFiles([join(directory, 'dr/links.yaml')])[0]?.configs['mirror.consistency.sets']
+    ok(typeof sets === 'string', planned.stdout + planned.stderr)
+    const link = () => site.node.rest.call('GET', `/links/${meter.name}`)
+    await eventually(async () => match(JSON.stringify(await link()), /NO_CONSISTENCY_SET/), POLL)
+    match(await causes(), /belong to no consistency set: unnamed\./)
+    await meter.link.alter({ 'mirror.consistency.sets': sets })
+    doesNotMatch(await causes(), /NO_CONSISTENCY_SET/)
+    await meter.awaitCut()
+    await failOverExactly(meter, 20)
   })
 
   test('a quiet application with at_least_once is not consistent, and the failover refuses it', async () => {

@@ -135,7 +135,7 @@ async function startDestinations(driver: JavaDriver): Promise<void> {
 
 /** Resolves when the link has a recovery point that covers a commit of every group. */
 async function mirrorEverything(name: string, node: LockstepNode, bootstrap: string): Promise<void> {
-  const progress = name === 'control' ? {} : { 'mirror.progress.topics': 'connect-offsets' }
+  const progress = name === 'control' ? { 'mirror.progress.topics.detect.enable': 'false' } : {}
   const link = await MirrorLink.create(node, 'old', { bootstrap, configs: { ...SYNCING, ...progress } })
   for (const topic of [...DATA_TOPICS, ...CONNECT_TOPICS]) await link.mirror(topic)
   await eventually(async () => deepEqual([...new Set((await syncedOffsets(node)).map(row => row.group_id))], GROUPS), {

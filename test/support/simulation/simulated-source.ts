@@ -179,6 +179,7 @@ class SimulatedSourceCluster implements SourceCluster {
     partitionSize: async () => 0,
     lastTimestamps: async () => new Map(),
     unfinishedTransactions: async () => [],
+    version2TransactionalIds: async () => [],
     ownUserNames: async () => [],
     scramUsers: async () => new Map(),
     clientQuotas: async () => [],

@@ -9,7 +9,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { PROGRESS_KEY, takesRecoveryPoints } from '../../config/recovery-configs.ts'
+import { takesRecoveryPoints } from '../../config/recovery-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import type { AutoCreation } from '../../remote/topics/auto-creation.ts'
 import type { LinkHealth } from '../../state/link-health.ts'
@@ -60,13 +60,17 @@ export class RecoveryTask {
     this.#isRequested = true
   }
 
-  readonly isConfigured = (): boolean => takesRecoveryPoints(this.#link.configs)
+  readonly isConfigured = (): boolean => takesRecoveryPoints(this.#link.configs) || this.#hasProgressTopic
+
+  get #hasProgressTopic(): boolean {
+    const { linkId, configs } = this.#link
+    return this.#parts.desired.mirrorsOf(linkId).some(record => isFollowedProgress(configs, record))
+  }
 
   readonly periodMs = (): number => {
-    const { configs } = this.#link
     const sinceMs = this.#parts.clock.monotonicMs() - this.#begunMs
     const dueMs = sinceMs < this.#roundMs ? this.#roundMs - sinceMs : this.#roundMs
-    const idleMs = configs.must(PROGRESS_KEY).length > 0 ? Math.min(dueMs, PROGRESS_POLL_MS) : dueMs
+    const idleMs = this.#hasProgressTopic ? Math.min(dueMs, PROGRESS_POLL_MS) : dueMs
     if (!this.#points.isPending) return idleMs
     return Math.min(idleMs, Math.max(POLL_MS.min, sinceMs), scanPeriodMs(POLL_MS.max, this.#members))
   }

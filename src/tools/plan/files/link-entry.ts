@@ -1,5 +1,7 @@
 /** The link of a plan, as an entry of a links file. */
 import { ALL_ACLS } from '../../../core/filter-edits.ts'
+import { DECLINED_KEY, SETS_KEY } from '../../../link/config/consistency-configs.ts'
+import { proposeSets } from '../consistency-sets.ts'
 import type { PlanDraft } from '../plan.ts'
 import type { Side } from './grant-script.ts'
 
@@ -30,7 +32,14 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
     if (applications.connectOffsets.length > 0)
       configs.set('mirror.progress.topics', applications.connectOffsets.join(','))
   }
-  const values = [...configs].map(([name, value]) => [name, name.endsWith('.filters') ? JSON.parse(value) : value])
+  const { sets } = proposeSets(plan)
+  if (sets.length > 0) configs.set(SETS_KEY, JSON.stringify({ sets }))
+  // A cutover moves a transactional application exactly once without a set.
+  const hasTransactions = source.selected.some(({ isTransactional }) => isTransactional)
+  if (request.purpose === 'migration' && plan.choice.mode !== 'client' && hasTransactions)
+    configs.set(DECLINED_KEY, '*')
+  const isJson = (name: string): boolean => name.endsWith('.filters') || name === SETS_KEY
+  const values = [...configs].map(([name, value]) => [name, isJson(name) ? JSON.parse(value) : value])
   return {
     name: request.link,
     ...(source.clusterId && { clusterId: source.clusterId }),

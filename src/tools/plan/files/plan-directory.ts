@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto'
 import { chmod, chown, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkRemoval, type RemovalEvidence } from '../../../core/vocabulary/evidence.ts'
-import { proposeSets, withProposedSets } from '../consistency-sets.ts'
 import { FAILBACK_DIRECTORY, withBothGrants } from '../failback.ts'
 import type { CheckedPlan, Failback, Plan, PlanDraft } from '../plan.ts'
 import {
@@ -57,12 +56,9 @@ const ONE_WAY =
 export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<WrittenFiles> {
   const { failback } = plan
   const linksFile = (of: PlanDraft, half?: Side): string =>
-    withProposedSets(
-      formatYaml(
-        { links: [linkEntry(of, of.source.access.security, half)] },
-        `For lockstep apply (docs/reference/automation.md).${failback && !half ? ONE_WAY : ''}`,
-      ),
-      proposeSets(of).sets,
+    formatYaml(
+      { links: [linkEntry(of, of.source.access.security, half)] },
+      `For lockstep apply (docs/reference/automation.md).${failback && !half ? ONE_WAY : ''}`,
     )
   const helm = helmValues(plan)
   const back = failback && (await wayBackOf(plan, failback))

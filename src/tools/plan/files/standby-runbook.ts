@@ -100,7 +100,7 @@ function linkStep(here: Writing<Plan>): Step {
   const links = file(failback ? join(FAILBACK_DIRECTORY, HALF_FILES.destination) : 'links.yaml')
   const parts = [
     proposeSets(plan).sets.length > 0 &&
-      `To let Kafka Streams fail over exactly once, uncomment \`mirror.consistency.sets\` in \`${links}\`. **First check that each set has every output topic of its applications,** because the set loses its cut when they write another topic of the link (docs/reference/exactly-once.md).`,
+      `With \`mirror.consistency.sets\` in \`${links}\`, Kafka Streams fails over exactly once. **First check that each set has every output topic of its applications,** because the set loses its cut when they write another topic of the link (docs/reference/exactly-once.md).`,
     failback &&
       'The script applies both halves of a bidirectional link, and warns once that a half is missing. **Do not apply `links.yaml` or the `links` of `values.yaml`,** because that one-way link has no failback.',
     block(failback ? `sh ${file(BOTH_HALVES_FILE)}` : lockstep(`apply -f ${links}`)),
@@ -144,7 +144,7 @@ export function failoverStep({ plan, lockstep }: Writing<Plan>): Step {
     block(lockstep('failover')),
     'The command shows what it would lose, and asks. **A failover cannot be undone.** If clients can still write to the source, stop them first. If the source will return in time, wait, because mirroring resumes by itself.',
     proposeSets(plan).sets.length > 0 &&
-      'If a consistency set would not end at its cut, the command asks a second question, and a script needs `--allow-fallback`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/reference/exactly-once.md).',
+      'If a consistency set would not end at its cut, the command asks a second question, and a script needs `--accept CUT_NOT_USED`. The set then falls back for good, so reconcile the transactions that the result lists before you start its application (docs/reference/exactly-once.md).',
     [
       restartText(destinationOf(plan)),
       plan.applications.streams.length > 0 && 'Start Kafka Streams with an empty `state.dir`.',

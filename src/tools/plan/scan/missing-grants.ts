@@ -88,6 +88,17 @@ async function otherGroupGrants(source: SourceScan, onSelected: readonly Grant[]
   return await grantsOn(source, 'GROUP', [ALL], groupDenials(source.access.cluster.kafka))
 }
 
+/** Adds READ on `__consumer_offsets`, in which a consistency set finds its groups' commits. */
+export function withOffsetsGrant(grants: readonly Grant[], { streams }: Pick<SourceScan, 'streams'>): Grant[] {
+  const isGranted = grants.some(
+    ({ resource, name, operations }) => resource === 'TOPIC' && name === ALL.name && operations.includes('READ'),
+  )
+  if (!streams?.deniesOffsets || isGranted) return [...grants]
+  // READ implies DESCRIBE.
+  const others = grants.filter(({ resource, name }) => resource !== 'TOPIC' || name !== OFFSETS_TOPIC)
+  return [...others, grantOf('TOPIC', literal(OFFSETS_TOPIC), { deniedOperations: ['READ'] })]
+}
+
 /** DESCRIBE on all transactional ids. */
 export function transactionGrants(scan: ClusterScan): Promise<Grant[]> {
   const ids = [ALL, ...aclPatterns(scan, 'TRANSACTIONAL_ID').filter(({ name }) => !name.startsWith(BLOCK_MARKERS))]

@@ -2,6 +2,7 @@
 
 import { deniedOperations } from '../../../adapters/destination/client/cache/topic-permissions.ts'
 import { mapAll } from '../../../core/async/bounded-work.ts'
+import { streamsApplicationOf } from '../../../core/vocabulary/streams-ids.ts'
 import { featureLevel } from '../../../kafka/client/cluster-requests.ts'
 import { isNeverMirrored } from '../../../link/config/topic-rules.ts'
 import type { SourceCluster, SourceGroup, TransactionalWriters } from '../../../link/ports/index.ts'
@@ -33,9 +34,6 @@ export interface StreamsScan {
 
 /** By topic. Undefined if the request has failed. */
 export type Writers = ReadonlyMap<string, TransactionalWriters | undefined>
-
-/** With `exactly_once_v2`, a transactional id is the application id, the process id and the number of the thread. */
-const TRANSACTIONAL_ID = /^(.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}-\d+$/
 
 export const isStreamsTopic = (name: string): boolean =>
   /-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$/.test(name)
@@ -84,7 +82,7 @@ export function streamsApplications(
   writers: Writers,
 ): Omit<StreamsApplication, 'inputs'>[] {
   const written = [...writers].flatMap(([topic, found]) =>
-    (found?.transactionalIds ?? []).map(id => ({ topic, id: TRANSACTIONAL_ID.exec(id)?.[1] })),
+    (found?.transactionalIds ?? []).map(id => ({ topic, id: streamsApplicationOf(id) })),
   )
   const outputsOf = Map.groupBy(written, ({ id }) => id)
   const longestFirst = groups.map(({ groupId }) => groupId).sort((a, b) => b.length - a.length)

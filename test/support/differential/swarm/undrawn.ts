@@ -67,8 +67,9 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
     'group.sync.state.max.age.ms',
   ],
   'They need transactional applications, which the exactly-once suites and the simulator of cuts run.': [
-    [/^mirror\.consistency\./, 2],
+    [/^mirror\.consistency\./, 3],
   ],
+  'It only adds to mirror.progress.topics, which the swarm draws.': ['mirror.progress.topics.detect.enable'],
   'A wave sets it for one round.': ['cluster.link.paused'],
   'It concerns a restore or a reverse, which the failback suites run.': ['link.mode'],
 }
