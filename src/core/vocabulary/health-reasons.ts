@@ -104,7 +104,7 @@ const rows = {
     cause: 'A fetch or append fails and is retried. In client mode, a source transaction has been open for 30 seconds.',
     remedy:
       'Remove the cause that the message names. The partition then continues by itself. ' +
-      'If the source topic was deleted or recreated, fail over or delete the mirror.',
+      'If the source topic was deleted or recreated, fail over to keep the records of the mirror.',
     appliesTo: 'following',
   },
   RECORDS_MISSING: {
