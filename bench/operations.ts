@@ -119,7 +119,11 @@ async function measureLockstep({ source, host, node, java }: Fixture): Promise<v
   const enable = (name: string): Promise<unknown> => rest.call('PUT', `/links/far/configs/${name}`, { value: 'true' })
   const stop = async (action: string, from: number, to: number): Promise<void> => {
     const names = topics.slice(from, to)
-    const results = await rows('POST', `/mirrors:${action}`, { mirror_topic_names: names, together: values.together })
+    const results = await rows('POST', `/mirrors:${action}`, {
+      mirror_topic_names: names,
+      together: values.together,
+      accept: ['SOURCE_WRITES'],
+    })
     deepStrictEqual(results.flatMap(({ error_message }) => error_message ?? []).slice(0, 3), [])
     // Polling the whole list would take a large share of the node's CPU time.
     await eventually(

@@ -114,7 +114,7 @@ async function measure(kind: string, primary: Region, standby: Region): Promise<
   }
   const writing = Promise.all([writeTo(primary, last), writeTo(standby, first)])
   try {
-    const cutover = `cutover ${ALL} --block-writes --source-allows-everyone false --quiet-period 1s`
+    const cutover = `cutover ${ALL} --block-writes --source-allows-everyone false --quiet-period 1s --accept SOURCE_WRITES`
     const command = kind === 'cutover' ? cutover : `mirror reverse-and-start ${ALL} --together`
     await eventually(() => standby.run(`${command} --dry-run`), POLL)
     const startMs = performance.now()

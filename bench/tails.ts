@@ -164,7 +164,10 @@ async function addReplicas(site: Site): Promise<number> {
 /** The same new replicas after a promote. */
 async function fromKafkaLeader(site: Site): Promise<number> {
   const { nodes, brokers, topic } = site
-  await nodes[0].rest.call('POST', '/links/run-0/mirrors:promote', { mirror_topic_names: [topic] })
+  await nodes[0].rest.call('POST', '/links/run-0/mirrors:promote', {
+    mirror_topic_names: [topic],
+    accept: ['SOURCE_WRITES'],
+  })
   const isDown = (count: number) => async () => {
     for (const { replicas } of await placement(site)) strictEqual(replicas.length, count)
   }

@@ -67,7 +67,7 @@ async function operate(
 
   const names = topics.slice(0, topics.length / 2)
   const promoting = await site.timed('promoting', node, async () => {
-    const results = await rows('POST', '/mirrors:promote', { mirror_topic_names: names })
+    const results = await rows('POST', '/mirrors:promote', { mirror_topic_names: names, accept: ['SOURCE_WRITES'] })
     deepStrictEqual(results.flatMap(({ error_message }) => error_message ?? []).slice(0, 3), [])
     // Polling the whole list would take a large share of the node's CPU time.
     const last = () => rest.call('GET', `/links/${prefix}/mirrors/${names.at(-1)}`)

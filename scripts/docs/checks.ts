@@ -48,7 +48,7 @@ const READINESS: Readonly<Record<ReadinessCheckName, string>> = {
     "SCRAM users that the destination lacks, and client quotas that differ. The link's own user is exempt, except with OAuth, IAM or a source-initiated link.",
   schemas: 'With schema sync, a missing schema or an unavailable registry fails.',
   'write-block':
-    'With `--block-writes`: a missing authorizer or permission, readers that the block would lock out, and producers ' +
+    'If the cutover sets a write block: a missing authorizer or permission, readers that the block would lock out, and producers ' +
     'that it may not bind',
 }
 

@@ -119,7 +119,13 @@ const LAYERS: Record<string, readonly string[]> = {
     'tools/host-cluster',
     'node',
   ],
-  ui: ['core/listed.ts', 'core/vocabulary/mirror-actions.ts', 'rest/schemas', 'rest/text'],
+  ui: [
+    'core/listed.ts',
+    'core/vocabulary/mirror-actions.ts',
+    'core/vocabulary/warning-codes.ts',
+    'rest/schemas',
+    'rest/text',
+  ],
   node: [
     'core',
     'kafka/protocol',

@@ -14,7 +14,8 @@ export const CUTOVER_COMMAND: CommandRow = {
     { flags: '--details', text: 'show every finding of the report, including those of status INFO' },
     { flags: '--strict', text: 'treat warnings of the report as failures' },
     { flags: '--max-lag <time>', text: 'the largest lag that counts as ready (default: 10s)' },
-    { flags: '--block-writes', text: 'block producers at the source with a DENY ACL' },
+    { flags: '--block-writes', text: 'block producers at the source with a DENY ACL (default: where that is safe)' },
+    { flags: '--no-block-writes', text: 'set no write block, and wait until the producers have stopped' },
     {
       flags: '--source-allows-everyone <bool>',
       text: "the source's allow.everyone.if.no.acl.found; required to block a topic that has no ACL",

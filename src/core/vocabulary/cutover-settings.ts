@@ -2,7 +2,7 @@
 import type { Acceptance } from './losses.ts'
 
 export interface CutoverSettings extends Acceptance {
-  /** Denies writes at the source with an ACL, instead of waiting for the producers to stop. */
+  /** Denies writes at the source with an ACL. By default, the node does that where it locks out no reader. */
   readonly blockWrites?: boolean | undefined
   /** The source's `allow.everyone.if.no.acl.found`. Required to block a topic that has no ACL. */
   readonly sourceAllowsEveryone?: boolean | undefined

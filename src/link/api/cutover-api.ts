@@ -56,6 +56,10 @@ export interface CutoverRecord {
   readonly blocks: readonly SourceBlock[]
   /** Producers wrote so steadily before the block that a quiet period shows it to bind them. */
   readonly hadSteadyWriters: boolean
+  /** The mirror topics that must stay quiet for longer than their producers have paused, whatever the quiet period. */
+  readonly awaitedTopics: readonly string[]
+  /** The node began the cutover to block the producers of a promote that was already pending. */
+  readonly isOfPromote: boolean
   /** Until then, a CreateAcls request that had no response may still take effect. Otherwise -1. */
   readonly lateAclsUntilMs: number
   /** The topics of those requests, which may belong to the link's earlier cutovers. */
@@ -116,7 +120,14 @@ export interface UnblockResult {
   readonly blockedTopics: string[]
 }
 
-type Bookkeeping = 'blocks' | 'hadSteadyWriters' | 'lateAclsUntilMs' | 'lateTopics' | 'mayShortenQuietPeriod'
+type Bookkeeping =
+  | 'awaitedTopics'
+  | 'isOfPromote'
+  | 'blocks'
+  | 'hadSteadyWriters'
+  | 'lateAclsUntilMs'
+  | 'lateTopics'
+  | 'mayShortenQuietPeriod'
 
 export interface CutoverView extends Omit<CutoverRecord, 'topics' | 'warnings' | Bookkeeping> {
   readonly warnings: readonly Warning[]
@@ -133,7 +144,10 @@ export interface CutoverView extends Omit<CutoverRecord, 'topics' | 'warnings' |
 
 export interface CutoversApi {
   check(link: string, request: CutoverRequest): Promise<Readiness>
-  /** Idempotent: returns the cutover of the same selection if it is in progress, or has left nothing to do. */
+  /**
+   * Idempotent: returns the cutover of the same selection if it is in progress, or has left nothing to do. Of the options
+   * of a repeated request, only the acceptance of SOURCE_WRITES takes effect.
+   */
   begin(link: string, request: CutoverRequest): Promise<CutoverView>
   /** The link's last cutover. */
   describe(link: string): CutoverView

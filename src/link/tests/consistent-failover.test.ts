@@ -340,7 +340,7 @@ test('a promote drops nothing, and moves the group to the end', async () => {
   const fixture = await interrupted()
   fixture.writer.mark(INVOICES, 'abort', { id: 9, epoch: 1 })
   fixture.source.stalled.clear()
-  const request = { selection: { names: ['orders', 'invoices'] }, validateOnly: false }
+  const request = { selection: { names: ['orders', 'invoices'] }, validateOnly: false, accept: ['SOURCE_WRITES'] }
   await fixture.engine.alterMirrors('west', 'promote', request)
   await fixture.pass(15)
   deepEqual(

@@ -255,7 +255,8 @@ test('a promote waits for the forwarded writes that the other node has in flight
   append(nodes, 3)
   inFlight.resolve()
   await nodes.mirrorAll()
-  await nodes.advance(1000)
+  // The fake's batch counts as a direct write, so the promote releases the hold, and waits for its producer.
+  await nodes.advance(8000)
   const { status, stopPoints } = nodes.engines[1].describeMirror('west', 'orders')
   deepEqual([status, stopPoints.map(({ stopOffset }) => stopOffset)], ['STOPPED', [5, 5]])
   await nodes.stop()

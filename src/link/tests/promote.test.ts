@@ -112,14 +112,14 @@ test('what the source gets between the two looks is not lost', async () => {
   await promote(fixture, ['orders'], { validateOnly: true })
   fixture.source.afterListOffsets = () => {
     requested++
-    if (requested > 5) fetchedDuringSecondCheck.push(...fixture.source.fetched)
-    // The request lists offsets three times, and each check of the promotion task twice. Append between its checks.
-    if (requested === 5) sourceOf(fixture, 'orders').append(batchAt(3, 1))
+    if (requested > 4) fetchedDuringSecondCheck.push(...fixture.source.fetched)
+    // The request lists offsets twice, and so does each check of the promotion task. Append between its checks.
+    if (requested === 4) sourceOf(fixture, 'orders').append(batchAt(3, 1))
   }
   await promote(fixture, ['orders'])
   await later(fixture, 100)
   equal(status(fixture, 'orders'), 'PENDING_STOPPED')
-  ok(requested >= 7, `asked ${requested} times`)
+  ok(requested >= 6, `asked ${requested} times`)
   deepEqual(fetchedDuringSecondCheck, [])
   deepEqual(fixture.source.fetched, ['orders-0'], 'it is fetched again')
   await fixture.mirrorAll()

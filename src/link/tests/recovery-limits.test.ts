@@ -222,7 +222,7 @@ test('a dry run warns of a progress topic that it would leave waiting', async ()
 test('a progress topic is promoted together with its data', async () => {
   const fixture = await RecoveryFixture.start(PROGRESS, ['connect-offsets'])
   poll(fixture)
-  const request = { selection: { pattern: '.*' }, validateOnly: false, together: true }
+  const request = { selection: { pattern: '.*' }, validateOnly: false, together: true, accept: ['SOURCE_WRITES'] }
   await fixture.engine.alterMirrors('west', 'promote', request)
   await fixture.pass(5, 1)
   equal(fixture.engine.describeMirror('west', 'connect-offsets').status, 'STOPPED')

@@ -29,11 +29,12 @@ export function cutoverSummary(
 }
 
 /** The message contains no duration, so it changes only with the record. */
-function messageOf(facts: Omit<CutoverSummary, 'message'>, { blocks }: CutoverRecord): string {
+function messageOf(facts: Omit<CutoverSummary, 'message'>, { blocks, isOfPromote }: CutoverRecord): string {
   const { state, topics, deadlineMs, blockedSinceMs, blockedTopics, rollbackReason } = facts
   const missing = blocks.filter(({ isMissing }) => isMissing).map(({ mirrorTopic }) => mirrorTopic)
   return [
     `The cutover of ${listed(topics)} is ${state}.`,
+    ...(isOfPromote ? ['The node began it, because producers kept writing during a promote.'] : []),
     ...(blockedSinceMs === null ? [] : [`It set a write block at the source at ${utcText(blockedSinceMs)}.`]),
     ...(blockedSinceMs === null && blockedTopics.length > 0
       ? [`The source has a write block on ${listed(blockedTopics)}.`]

@@ -13,6 +13,7 @@ export const CutoverBody = Type.Object(
   {
     mirror_topic_names: Type.Optional(Type.Array(Type.String())),
     mirror_topic_name_pattern: Type.Optional(Type.String()),
+    /** By default, the node blocks writes where the link may, and where that locks out no reader. */
     block_writes: Type.Optional(Type.Boolean()),
     /** The source's allow.everyone.if.no.acl.found. Required to block a topic that has no ACL. */
     source_allows_everyone: Type.Optional(Type.Boolean()),
@@ -36,7 +37,7 @@ export const ReadinessData = item('KafkaCutoverReadiness', {
   mirror_topic_names: Type.Array(Type.String()),
   checks: Type.Array(
     Type.Object({
-      /** mirrors, lag, producers, groups, transactions, configs, acls, users, and write-block if requested. */
+      /** mirrors, lag, producers, groups, transactions, configs, acls, users, and write-block if a block is to be set. */
       name: Type.String(),
       /** The worst status of the findings. */
       status: CheckStatus,

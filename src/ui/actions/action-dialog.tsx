@@ -5,7 +5,6 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
-import { warningRowOf } from '../../core/vocabulary/warning-codes.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
 import { endsAtCut } from '../../rest/text/consistency-text.ts'
 import { hadStopped } from '../../rest/text/failover-text.ts'
@@ -18,6 +17,7 @@ import { Failure, Nothing, Notice } from '../parts/notice.tsx'
 import { counted } from '../text/numbers.ts'
 import { type AlterRow, capitalized, isRefused, textOf } from './action-text.ts'
 import { ImpactOfRows } from './impact.tsx'
+import { LossChoice } from './loss-choice.tsx'
 import { Progress } from './progress.tsx'
 import { TypedName } from './typed-name.tsx'
 
@@ -116,7 +116,11 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure error={error.value} />
       {dry.value ? <ImpactOfRows action={action} rows={dry.value} /> : error.value ? null : <Nothing>Loading…</Nothing>}
-      <LossChoice rows={dry.value ?? []} accepted={accepted} />
+      <LossChoice
+        found={lossesOf(action, dry.value ?? [])}
+        accepted={[...accepted.value]}
+        toggle={code => (accepted.value = toggled(accepted.peek(), code))}
+      />
       {isOfSets && canDo ? (
         <label class="check">
           <input
@@ -132,26 +136,12 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
   )
 }
 
-/** A checkbox for each loss that the node has refused, or that the operator has accepted since. */
-function LossChoice({
-  rows,
-  accepted,
-}: {
-  readonly rows: readonly AlterRow[]
-  readonly accepted: Signal<ReadonlySet<string>>
-}) {
-  const codes = new Set([...accepted.value, ...rows.flatMap(row => row.loss_code ?? [])])
-  return [...codes].sort().map(code => (
-    <label key={code} class="check">
-      <input
-        type="checkbox"
-        checked={accepted.value.has(code)}
-        onClick={() => (accepted.value = toggled(accepted.peek(), code))}
-      />
-      Accept this loss ({code}): {warningRowOf(code)?.meaning}
-    </label>
-  ))
-}
+/** A promote is not refused because of its producers, but waits for them. */
+const lossesOf = (action: string, rows: readonly AlterRow[]): string[] =>
+  rows.flatMap(
+    row =>
+      row.loss_code ?? (action === 'promote' && row.warning_codes?.includes('SOURCE_WRITES') ? 'SOURCE_WRITES' : []),
+  )
 
 function RecoveryChoice({ flags }: { readonly flags: Signal<ReadonlySet<MirrorActionOption>> }) {
   const chosen = [...flags.value].find(isRecoveryOption)

@@ -4,9 +4,12 @@ import { test } from 'node:test'
 import { cutoverBody, draftProblem, EMPTY_DRAFT } from './cutover-draft.ts'
 
 test('empty fields leave the defaults to the node, and seconds become milliseconds', () => {
-  deepEqual(cutoverBody({ ...EMPTY_DRAFT, allowsEveryone: 'true' }, ''), { block_writes: false, strict: false })
+  deepEqual(cutoverBody({ ...EMPTY_DRAFT, allowsEveryone: 'true' }, ''), { strict: false })
+  deepEqual(cutoverBody({ ...EMPTY_DRAFT, declinesBlock: true }, ''), { block_writes: false, strict: false })
   const draft = {
     blockWrites: true,
+    declinesBlock: false,
+    accept: ['SOURCE_WRITES'],
     strict: true,
     allowLockout: true,
     allowsEveryone: 'false',
@@ -16,6 +19,7 @@ test('empty fields leave the defaults to the node, and seconds become millisecon
   equal(draftProblem(draft), undefined)
   deepEqual(cutoverBody(draft, 'o.*'), {
     block_writes: true,
+    accept: ['SOURCE_WRITES'],
     strict: true,
     allow_lockout: true,
     mirror_topic_name_pattern: 'o.*',

@@ -1,9 +1,11 @@
 /** The options of a cutover as they are typed, and the request that they make. Pure. */
-import type { CutoverBody } from '../../rest/schemas/cutover.ts'
+import type { CutoverBody, ReadinessData } from '../../rest/schemas/cutover.ts'
 
 /** An empty text leaves the choice to the node. */
 export interface CutoverDraft {
   readonly blockWrites: boolean
+  readonly declinesBlock: boolean
+  readonly accept: readonly string[]
   readonly strict: boolean
   readonly allowLockout: boolean
   readonly allowsEveryone: string
@@ -13,6 +15,8 @@ export interface CutoverDraft {
 
 export const EMPTY_DRAFT: CutoverDraft = {
   blockWrites: false,
+  declinesBlock: false,
+  accept: [],
   strict: false,
   allowLockout: false,
   allowsEveryone: '',
@@ -30,11 +34,20 @@ export function draftProblem({ timeout, quietPeriod }: CutoverDraft): string | u
   return timeoutMs && quietMs && quietMs >= timeoutMs ? 'The timeout must be longer than the quiet period.' : undefined
 }
 
+/** The codes of the losses that prevent the cutover, or for which it waits. */
+export const lossesIn = ({ checks }: Pick<ReadinessData, 'checks'>): string[] =>
+  checks.flatMap(({ name, findings }) =>
+    findings.flatMap(({ status, code }) =>
+      status === 'FAILED' ? (code ?? []) : name === 'producers' ? 'SOURCE_WRITES' : [],
+    ),
+  )
+
 export function cutoverBody(draft: CutoverDraft, pattern: string): CutoverBody {
   const { blockWrites, strict, allowsEveryone } = draft
   const [timeoutMs, quietMs] = [msOf(draft.timeout), msOf(draft.quietPeriod)]
   return {
-    block_writes: blockWrites,
+    ...((blockWrites || draft.declinesBlock) && { block_writes: blockWrites }),
+    ...(draft.accept.length > 0 && { accept: [...draft.accept] }),
     strict,
     ...(draft.allowLockout && { allow_lockout: true }),
     ...(pattern !== '' && { mirror_topic_name_pattern: pattern }),

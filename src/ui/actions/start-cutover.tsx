@@ -11,7 +11,8 @@ import { Failure, Nothing, Notice } from '../parts/notice.tsx'
 import { ReadinessReport } from '../parts/readiness-report.tsx'
 import { TextField } from '../parts/text-field.tsx'
 import { counted, namesText } from '../text/numbers.ts'
-import { type CutoverDraft, cutoverBody, draftProblem, EMPTY_DRAFT } from './cutover-draft.ts'
+import { type CutoverDraft, cutoverBody, draftProblem, EMPTY_DRAFT, lossesIn } from './cutover-draft.ts'
+import { LossChoice } from './loss-choice.tsx'
 import { TypedName } from './typed-name.tsx'
 
 /** The check queries the source, so it waits for a pause in typing. */
@@ -49,6 +50,11 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
     await begun()
   }
   const topics = report?.mirror_topic_names ?? []
+  const { accept, blockWrites } = draft.value
+  const blocks = blockWrites || report?.checks.some(({ name }) => name === 'write-block')
+  const change = (changed: Partial<CutoverDraft>) => (draft.value = { ...draft.peek(), ...changed })
+  const toggle = (code: string) =>
+    change({ accept: accept.includes(code) ? accept.filter(other => other !== code) : [...accept, code] })
   return (
     <Dialog
       title={`Cut over link ${link}`}
@@ -64,18 +70,17 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
       }
     >
       <p>
-        The node{' '}
-        {draft.value.blockWrites ? 'blocks writes at the source' : 'waits until producers at the source have stopped'},
-        waits for consumers to stop committing, then permanently promotes the topics. It continues if you close the
-        browser.
+        The node {blocks ? 'blocks writes at the source' : 'waits until producers at the source have stopped'}, waits
+        for consumers to stop committing, then permanently promotes the topics. It continues if you close the browser.
       </p>
-      <Options draft={draft.value} change={change => (draft.value = { ...draft.peek(), ...change })} />
+      <Options draft={draft.value} change={change} />
       <h3>Dry run: nothing has been changed yet</h3>
       {problem ? <Notice tone="bad">{problem}</Notice> : null}
       <Failure error={dry.error.value} />
       {report || problem || dry.error.value ? null : <Nothing>Loading…</Nothing>}
       {report ? <ReadinessReport report={report} isBrief /> : null}
       {topics.length > 0 ? <p>Topics: {namesText(topics)}</p> : null}
+      <LossChoice found={report ? lossesIn(report) : []} accepted={accept} toggle={toggle} />
       <TypedName name={link} isConfirmed={isConfirmed} />
       <Failure error={error.value} />
     </Dialog>
@@ -93,7 +98,7 @@ interface OptionsProps {
 }
 
 function Options({ draft, change }: OptionsProps) {
-  const flag = (key: 'blockWrites' | 'strict' | 'allowLockout', label: string) => (
+  const flag = (key: 'blockWrites' | 'declinesBlock' | 'strict' | 'allowLockout', label: string) => (
     <label class="check">
       <input type="checkbox" checked={draft[key]} onClick={() => change({ [key]: !draft[key] })} />
       {label}
@@ -112,6 +117,7 @@ function Options({ draft, change }: OptionsProps) {
         {flag('strict', 'Treat warnings as failures')}
         {flag('allowLockout', 'Proceed although active clients lose their access')}
         {flag('blockWrites', 'Block producers at the source with a DENY ACL')}
+        {draft.blockWrites ? null : flag('declinesBlock', 'Set no write block, even where that is safe')}
       </div>
       {draft.blockWrites ? (
         <label class="field whole">

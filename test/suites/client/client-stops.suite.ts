@@ -137,7 +137,7 @@ test('a synced writer is kept out until the promote, which restores the configs 
   await rejects(produceAsApp('app.compacted'), /Not authorized/)
   deepEqual(await configsOf('app.compacted', keys), ['compact,delete', 'CreateTime', '-1'])
 
-  await run('mirror promote app.compacted --link west --wait')
+  await run('mirror promote app.compacted --link west --wait --accept SOURCE_WRITES')
   deepEqual(await configsOf('app.compacted', keys), ['compact', 'LogAppendTime', '604800000'])
   deepEqual(await produceAsApp('app.compacted'), Array(PARTITIONS.length).fill('1'))
   await rejects(produceAsApp('app.foreign'), /Not authorized/)

@@ -370,6 +370,8 @@ for (const mode of modes) {
       '--force',
       '--quiet-period',
       '1s',
+      '--accept',
+      'SOURCE_WRITES',
     ])
     strictEqual(status, 0, stdout + stderr)
     await bank.assertResumesAt(5)

@@ -8,7 +8,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { chosenSeed } from '../../../src/core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../src/core/fakes/seeded-random.ts'
-import { denyWrites } from '../../../src/link/ports/write-block-acls.ts'
+import { allowEveryone, denyWrites } from '../../../src/link/ports/write-block-acls.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { CHANGE_NAMES, nameOf, OUTAGES, runHistory, STATES } from '../../support/cutover/change-history.ts'
 import { ChangingKafka, type Clusters, connect } from '../../support/cutover/changing-kafka.ts'
@@ -95,6 +95,28 @@ describe('the write block', { skip, concurrency: true }, () => {
     match((await site.describe()).rollback_reason ?? '', /bypassed the write block/)
     equal(await site.isWritable('source', site.topics[0]), true)
   })
+
+  for (const [command, mode] of [
+    ['cutover', 'joined'],
+    ['mirror promote --wait', 'standalone'],
+  ] as const)
+    test(`${command} blocks a producer by default if its topic has an ACL`, async t => {
+      const { site, node } = await openSite(t, mode)
+      const [topic] = site.topics
+      await site.createAcls([allowEveryone(topic)])
+      await eventually(async () => ok((await site.sourceAcls()).some(acl => acl.resourceName === topic)))
+      await site.keepWriting('application', topic, 100)
+      const args = [...command.split(' '), topic, `--link=${site.link.name}`, '--force']
+      const { status, stdout, stderr } = await lockstep(node, args)
+      equal(status, 0, stdout + stderr)
+      const result = await eventually(async () => {
+        const cutover = await site.describe()
+        equal(cutover.state, 'COMPLETED')
+        return cutover
+      })
+      deepEqual([result.blocked_topics, await site.isWritable('source', topic)], [[topic], false])
+      deepEqual(result.topics[0]?.end_offsets, await site.sourceEnds(topic))
+    })
 })
 
 for (const [title, changes, concurrency] of [

@@ -4,6 +4,7 @@
  */
 import { deepStrictEqual, match, notStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { eventually } from '../../support/eventually.ts'
 import { JavaDriver } from '../../support/java/driver.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
@@ -21,6 +22,8 @@ import { verifyMirrors } from '../../support/scenarios/verification.ts'
 import { committedCounts, startWordCount } from '../../support/scenarios/word-count.ts'
 
 const skip = skipWithout('java')
+/** Longer than the quiet period of the cutover, and than the wait after a single write. */
+const SLOW_PRODUCER_MS = 3000
 const opened = new Opened()
 let cluster: KafkaCluster
 let source: TopicSide
@@ -298,6 +301,38 @@ test('a promote waits for an open transaction, and completes after a crash of th
     const records = await recordsAt(side, 'invoices')
     strictEqual(records?.length, 20)
     deepStrictEqual(records, await recordsAt(source, 'invoices'))
+  })
+})
+
+test('a promote and a cutover with their defaults wait for a slow producer, and strand nothing', { skip }, async () => {
+  const topics = ['promoted-live', 'cut-over-live']
+  for (const topic of topics) await source.createTopic(topic)
+  await mirror(topics)
+  const write = () => Promise.all(topics.map(topic => source.produce(topic, { generate: { count: 1 } })))
+  await write()
+  await delay(SLOW_PRODUCER_MS)
+  await write()
+  await delay(SLOW_PRODUCER_MS)
+  await write()
+  const waits = /a producer may still be writing.*--accept SOURCE_WRITES/
+  const stops = inEveryMode(async ({ node }) => {
+    const outputs = await Promise.all([
+      cli(node, 'mirror promote promoted-live --force --wait'),
+      cli(node, 'cutover cut-over-live --force --quiet-period 1s'),
+    ])
+    for (const output of outputs) match(output, waits)
+  })
+  const producer = new AbortController()
+  const writes = (async () => {
+    for (await delay(SLOW_PRODUCER_MS); !producer.signal.aborted; await delay(SLOW_PRODUCER_MS)) await write()
+  })()
+  const waiting = inEveryMode(async ({ node }) => {
+    await promoteWaits(node, 'promoted-live', waits)
+    await eventually(async () => match(JSON.stringify(await node.rest.call('GET', '/links/west/cutover')), waits))
+  })
+  await Promise.all([stops, writes, waiting.finally(() => producer.abort())])
+  await inEveryMode(async ({ side }) => {
+    for (const topic of topics) deepStrictEqual(await recordsAt(side, topic), await recordsAt(source, topic))
   })
 })
 

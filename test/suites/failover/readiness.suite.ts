@@ -120,7 +120,11 @@ async function report(node: LockstepNode, body: object): Promise<string> {
 test('a cutover includes a topic that is newer than the last poll, and names the others', { skip }, async () => {
   await Promise.all([fill('app-new', 10), fill('apparel', 1)])
   await inBothModes(async ({ node, side }) => {
-    const output = await cli(node, 'cutover --link old --force --quiet-period 1s --timeout 30s', 0)
+    const output = await cli(
+      node,
+      'cutover --link old --force --quiet-period 1s --timeout 30s --no-block-writes --accept SOURCE_WRITES',
+      0,
+    )
     match(output, /apparel: .*stays behind/)
     match(output, /These source topics stay behind: apparel\./)
     strictEqual((await linkOf(node).describe('app-new')).mirror_status, 'STOPPED')
@@ -245,7 +249,10 @@ test('the groups of a source broker that is down are unknown, not absent [promot
       /final offset sync failed \(some groups cannot be read/,
     )
     strictEqual((await offsetsAt(side, 'clicks-0')).filter(offset => offset === 900).length, 4)
-    match(await cli(node, 'mirror promote orders --link old --force --wait=2s', 1), /final offset sync waits/)
+    match(
+      await cli(node, 'mirror promote orders --link old --force --wait=2s --accept SOURCE_WRITES', 1),
+      /final offset sync waits/,
+    )
   })
   await cluster.node(2).start()
   await inBothModes(async ({ node, side }) => {

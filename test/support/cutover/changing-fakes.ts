@@ -219,7 +219,7 @@ export class ChangingFakes implements ChangingSite {
   }
 
   alterMirror(action: 'pause' | 'promote' | 'failover'): Promise<unknown> {
-    const options = { selection: { names: [TOPIC] }, validateOnly: false }
+    const options = { selection: { names: [TOPIC] }, validateOnly: false, accept: ['SOURCE_WRITES'] }
     return this.#finish(this.#fixture.engine.alterMirrors(LINK, action, options)).catch(ignoreRefusal)
   }
 

@@ -286,7 +286,7 @@ export class ChangingKafka implements ChangingSite {
   }
 
   alterMirror(action: 'pause' | 'promote' | 'failover'): Promise<unknown> {
-    return this.link.tryAlter(action, [this.topics[0]])
+    return this.link.tryAlter(action, [this.topics[0]], { accept: ['SOURCE_WRITES'] })
   }
 
   /** The requests of that time reach the source afterwards. */

@@ -53,6 +53,9 @@ export interface Operation {
 
 const PARTITIONS = 2
 const WAIT = `--link ${LINK} --force --wait=${DEADLINE_SECONDS}`
+/** The deadline is for the operation, and a cell writes at any pace that its condition allows. */
+const NO_WAIT_FOR_PRODUCERS = '--accept SOURCE_WRITES'
+const CUTOVER = `--force --allow-lockout --quiet-period 1s --timeout ${DEADLINE_SECONDS}s ${NO_WAIT_FOR_PRODUCERS}`
 
 export async function write(side: TopicSide, topic: string, { count = 50, partitions = PARTITIONS } = {}) {
   const properties = { 'delivery.timeout.ms': '30000', 'request.timeout.ms': '10000', 'max.block.ms': '30000' }
@@ -158,7 +161,7 @@ export const OPERATIONS = {
   promote: {
     prepare: createMirror,
     trigger: writeMore,
-    command: ({ topic }) => `mirror promote ${topic} ${WAIT}`,
+    command: ({ topic }) => `mirror promote ${topic} ${WAIT} ${NO_WAIT_FOR_PRODUCERS}`,
     hasDryRun: true,
     waits: true,
     assertEffect: assertStopped,
@@ -176,8 +179,7 @@ export const OPERATIONS = {
   cutover: {
     prepare: createMirror,
     trigger: writeMore,
-    command: ({ topic }) =>
-      `cutover ${topic} --link ${LINK} --force --allow-lockout --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+    command: ({ topic }) => `cutover ${topic} --link ${LINK} ${CUTOVER} --no-block-writes`,
     hasDryRun: true,
     waits: true,
     assertEffect: assertStopped,
@@ -186,8 +188,7 @@ export const OPERATIONS = {
   'forwarded-cutover': {
     ...FORWARDED,
     variantOf: 'cutover',
-    command: ({ topic }) =>
-      `cutover ${topic} --link ${FORWARDING_LINK} --force --allow-lockout --quiet-period 1s --timeout ${DEADLINE_SECONDS}s`,
+    command: ({ topic }) => `cutover ${topic} --link ${FORWARDING_LINK} ${CUTOVER}`,
     assertData: (cell, round) => assertProducersContinue(cell, { ...round, mayLoseAcksOne: false }),
   },
   'forwarded-failover': {

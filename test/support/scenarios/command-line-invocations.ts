@@ -83,7 +83,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('failback --link west --force', /^Error: link "west" is one-way/, { status: 1 }),
   invocation('cutover --link west --dry-run', /Ready to cut over 2 topics/, { later: true }),
   invocation('mirror promote orders --link west --dry-run', /orders/),
-  invocation('mirror promote orders --link west --wait=110s', /orders/),
+  invocation('mirror promote orders --link west --wait=110s --accept SOURCE_WRITES', /orders/),
   invocation('mirror state-transition-error list orders --link west', /^There are no errors\.\n$/),
   invocation('mirror failover --pattern pay.* --link west --wait=110s', /payments +0 +/),
   invocation('mirror failover-report --link west', /^Failed over 1 topic of link "west"/),

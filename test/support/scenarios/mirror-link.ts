@@ -2,6 +2,7 @@
 import { strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
+import { RestError } from '../rest-client.ts'
 
 /** A mirror as REST shows it (KafkaMirrorData); only what scenarios look at. */
 export interface MirrorData {
@@ -160,11 +161,22 @@ export class MirrorLink {
     return (response as { readonly data: AlterMirrorRow[] }).data[0]
   }
 
-  /** Like `tryAlter`, and throws when a row has an error. */
+  /**
+   * Like `tryAlter`, and throws when a row has an error. A scenario controls its producers, so its promote neither waits
+   * for them nor blocks them. `tryAlter` sends a promote with the node's defaults.
+   */
   async must(action: string, which: readonly string[] | { readonly pattern: string }): Promise<AlterMirrorRow[]> {
-    const rows = await this.tryAlter(action, which)
+    const rows = action === 'promote' ? await this.#promoteNow(which) : await this.tryAlter(action, which)
     for (const row of rows) strictEqual(row.error_code ?? 0, 0, `${row.mirror_topic_name}: ${row.error_message}`)
     return rows
+  }
+
+  #promoteNow(which: readonly string[] | { readonly pattern: string }): Promise<AlterMirrorRow[]> {
+    return this.tryAlter('promote', which, { accept: ['SOURCE_WRITES'] }).catch(error => {
+      // In the upgrade tests, a link coordinator from before 0.7.0 refuses the field. It never waits for producers.
+      if (error instanceof RestError && error.response.status === 400) return this.tryAlter('promote', which)
+      throw error
+    })
   }
 
   /** Fails topics over, and waits until they are STOPPED; throws when a row has an error. */

@@ -23,6 +23,7 @@ export const cutoverActions: readonly Action[] = [
         selection: fixture.random() < 0.3 ? { pattern: '.*' } : { names: [mirror.mirrorTopic] },
         blockWrites: fixture.random() < 0.75,
         sourceAllowsEveryone: true,
+        accept: ['SOURCE_WRITES'],
         quietPeriodMs: fixture.pick([1000, 3000, undefined]),
         timeoutMs: fixture.pick([4000, 15_000, 40_000]),
       }

@@ -30,7 +30,12 @@ function action(name: MirrorAction, weight: number, acknowledged: Acknowledged):
       const topics: string[] = isTogether ? sourceTopicNames.filter(topic => linkOf(topic) === link) : [first]
       const requested = new Map(topics.map(topic => [topic, promises.recordRequest(topic, name, fixture.process)]))
       for (const topic of topics) remember(name, topic, { fixture, promises })
-      const request = { selection: { names: topics }, validateOnly: false, together: isTogether && name === 'promote' }
+      const request = {
+        selection: { names: topics },
+        validateOnly: false,
+        together: isTogether && name === 'promote',
+        accept: ['SOURCE_WRITES'],
+      }
       const judge = name === 'failover' ? watchRecovery(fixture, topics) : undefined
       void fixture
         .request(`${name} ${topics}`, fixture.engine.alterMirrors(link, name, request), rows => {

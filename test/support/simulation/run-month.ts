@@ -55,7 +55,12 @@ async function runDay(day: number): Promise<void> {
     else
       void fixture.request(
         'cutover',
-        fixture.engine.cutovers.begin('west', { selection: { names: ['payments'] }, quietPeriodMs: 1000 }),
+        fixture.engine.cutovers.begin('west', {
+          selection: { names: ['payments'] },
+          quietPeriodMs: 1000,
+          blockWrites: false,
+          accept: ['SOURCE_WRITES'],
+        }),
       )
     await clock.advance(activeMs / 2)
     await checks.afterStep()

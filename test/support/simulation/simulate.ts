@@ -139,7 +139,7 @@ function promoteUnits(fixture: SimulationFixture, promises: Promises): void {
   for (const { mirrorTopic, topicId, state } of new Set(pending.flatMap(record => unitOf(fixture, record)))) {
     if (state !== 'ACTIVE') continue
     promises.promoting.add(topicId)
-    const request = { selection: { names: [mirrorTopic] }, validateOnly: false }
+    const request = { selection: { names: [mirrorTopic] }, validateOnly: false, accept: ['SOURCE_WRITES'] }
     void fixture.request(`promote ${mirrorTopic}`, fixture.engine.alterMirrors(linkOf(mirrorTopic), 'promote', request))
   }
 }

@@ -164,7 +164,7 @@ export class Switchback {
 
 /** With a write block, which stays at the source. */
 export async function cutOver(mirror: Region, { shape }: Region, topics: readonly string[]): Promise<void> {
-  const block = `--block-writes --source-allows-everyone ${shape.service?.allowsEveryone ?? false} --quiet-period 1s`
+  const block = `--block-writes --source-allows-everyone ${shape.service?.allowsEveryone ?? false} --quiet-period 1s --accept SOURCE_WRITES`
   await whenReady(mirror, `cutover ${topics.join(' ')} ${block}`, '--force')
 }
 

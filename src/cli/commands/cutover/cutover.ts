@@ -157,7 +157,8 @@ async function checkAndConfirm(
 ): Promise<CutoverData | undefined> {
   const { last, report } = await check(context, body, options)
   if (!report) {
-    context.terminal.err('A cutover is in progress. It keeps its original options.\n')
+    const exception = options.accept?.includes('SOURCE_WRITES') ? ', but no longer waits for slow producers' : ''
+    context.terminal.err(`A cutover is in progress. It keeps its original options${exception}.\n`)
     return undefined
   }
   // A repeated command prints the result of the first.
@@ -172,7 +173,8 @@ async function checkAndConfirm(
     if (last?.state === 'ROLLED_BACK') printNotice(context, earlierRollbackText(last))
     for (const warning of readinessWarnings(report)) printNotice(context, warning)
     const source = `the source of link "${options.link}"`
-    const action = options.blockWrites ? `Block writes at ${source}` : `Wait until producers at ${source} have stopped`
+    const blocks = options.blockWrites ?? report.checks.some(({ name }) => name === 'write-block')
+    const action = blocks ? `Block writes at ${source}` : `Wait until producers at ${source} have stopped`
     const topics = counted(report.mirror_topic_names.length, 'topic')
     return `${action}, then permanently promote ${topics} on cluster ${await context.rest.clusterId()}?`
   })
@@ -262,7 +264,7 @@ function bodyOf(topics: readonly string[], options: Options): CutoverOptions {
   return {
     ...(topics.length > 0 && { topics }),
     ...(pattern !== undefined && { topics: { pattern } }),
-    blockWrites: options.blockWrites === true,
+    blockWrites: options.blockWrites,
     strict: options.strict === true,
     sourceAllowsEveryone: allows === undefined ? undefined : allows === 'true',
     // A node of an earlier release refuses the field.

@@ -19,14 +19,17 @@ const EVIDENCE =
   'ACLs do not apply to super users or IAM identities. The block counts as confirmed, and shortens the quiet period, ' +
   'only if steady producers stop with it.'
 
+type Link = Pick<CutoverLink, 'mirrors' | 'configs'>
+type Settings = Pick<CutoverRequest, 'sourceAllowsEveryone'>
+
 export function checkBlockReach(
-  { mirrors, configs }: Pick<CutoverLink, 'mirrors' | 'configs'>,
+  link: Link,
   { atSource, preview }: { readonly atSource: ClusterAcls; readonly preview: readonly AlterMirrorRow[] },
   request: CutoverRequest,
 ): Finding[] {
   if (atSource.kind !== 'acls') return []
   const written = new Set(preview.filter(row => row.sourceLastWriteAgeMs !== undefined).map(row => row.mirrorTopicName))
-  const unbound = mirrors
+  const unbound = link.mirrors
     .filter(
       ({ mirrorTopic, sourceTopic }) =>
         written.has(mirrorTopic) && !mayAllowWrites(atSource.acls, sourceTopic, request),
@@ -35,14 +38,20 @@ export function checkBlockReach(
   const bypass =
     'The topic receives writes that no ACL allows, so the block will not stop its producers. Stop them first.'
   return [
-    ...(configs.overrides.get('sasl.mechanism') === 'AWS_MSK_IAM' ? [finding('WARNING', 'source', IAM)] : []),
+    ...(usesIam(link) ? [finding('WARNING', 'source', IAM)] : []),
     ...(unbound.length > 0 ? [finding('WARNING', listed(unbound), bypass)] : []),
     finding('INFO', 'source', ACKS_0),
     finding('INFO', 'source', EVIDENCE),
   ]
 }
 
-function mayAllowWrites(acls: readonly AclBinding[], topic: string, request: CutoverRequest): boolean {
+/** The mirrors whose producers the block is known not to stop. */
+export const unboundTopics = (link: Link, acls: readonly AclBinding[], request: Settings): Link['mirrors'] =>
+  link.mirrors.filter(({ sourceTopic }) => usesIam(link) || !mayAllowWrites(acls, sourceTopic, request))
+
+const usesIam = ({ configs }: Link): boolean => configs.overrides.get('sasl.mechanism') === 'AWS_MSK_IAM'
+
+function mayAllowWrites(acls: readonly AclBinding[], topic: string, request: Settings): boolean {
   if (!hasAcl(acls, topic)) return request.sourceAllowsEveryone !== false
   const deny = denyWrites(topic)
   return acls.some(acl => limits(deny, acl))

@@ -44,6 +44,8 @@ export interface DrivenLink extends CutoverLink {
   readonly creations: AclCreations
   /** Requests the promote of the mirrors that are not stopped, together. */
   promote(): Promise<void>
+  /** Says why a producer may still be writing to one of the cutover's `awaitedTopics`. */
+  recentProducer(): Promise<string | undefined>
   /** Runs the partition sync now. */
   syncPartitions(): void
   /** Warnings that name the source topics which match the selection but are not cut over. Never rejects. */

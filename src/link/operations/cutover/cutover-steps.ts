@@ -41,14 +41,19 @@ export async function runStep(link: DrivenLink, cutover: CutoverRecord, seen: Ob
   if (mayRollBack(link, cutover)) assertMirroring(link, cutover)
   switch (cutover.state) {
     case 'PREPARING':
+      if (cutover.isOfPromote)
+        return (await seen.gate.poll(link)) ?? (await prepareBlock(link, cutover.topics)) ?? blocking(link, cutover)
       return (
         (link.forwarding && (await seen.gate.poll(link))) ??
-        (cutover.blocksWrites ? await prepare(link, cutover, seen.pace) : awaitDirectWriters(link, cutover))
+        (cutover.blocksWrites ? await prepare(link, cutover, seen.pace) : await awaitDirectWriters(link, cutover))
       )
-    case 'BLOCKING':
+    case 'BLOCKING': {
       // The block also denies the link, so the source would refuse a forwarded write that is still in flight.
       await link.forwarding?.drain()
-      return (await setBlock(link, cutover.topics)) ?? { state: 'DRAINING', ...lateAcls(link, cutover) }
+      // A pending promote drains the source itself, and does not wait for consumers to stop.
+      const state = cutover.isOfPromote ? 'PROMOTING' : 'DRAINING'
+      return (await setBlock(link, cutover.topics)) ?? { state, ...lateAcls(link, cutover) }
+    }
     case 'DRAINING': {
       const waitingFor = await seen.drain.poll(link, cutover)
       const writesEndedMs =
@@ -71,9 +76,10 @@ export const mayRollBack = ({ mirrors }: Pick<CutoverLink, 'mirrors'>, cutover: 
   isBeforePromote(cutover) || (cutover.state === 'PROMOTING' && (mirrors.length === 0 || !mirrors.every(hasStopped)))
 
 /** Without a block, only the operator can stop direct producers. Forwarded ones are not held until that is done. */
-function awaitDirectWriters({ forwarding, clock }: CutoverLink, { quietPeriodMs }: CutoverRecord): StepResult {
-  const topic = forwarding?.writtenDirectly(quietPeriodMs)
-  if (topic === undefined) return { state: 'DRAINING', writesEndedMs: clock.nowMs() }
+async function awaitDirectWriters(link: DrivenLink, { quietPeriodMs }: CutoverRecord): Promise<StepResult> {
+  const topic = link.forwarding?.writtenDirectly(quietPeriodMs)
+  if (topic === undefined)
+    return (await link.recentProducer()) ?? { state: 'DRAINING', writesEndedMs: link.clock.nowMs() }
   return `source topic "${topic}" may have received direct writes in the last ${durationText(quietPeriodMs)}`
 }
 
@@ -96,14 +102,14 @@ async function prepare(link: DrivenLink, cutover: CutoverRecord, pace: WriterPac
       `The quiet period of ${durationText(quietPeriodMs)} cannot elapse before the timeout, so no producer was blocked. ` +
         'Raise --timeout.',
     )
-  return {
-    state: 'BLOCKING',
-    writesEndedMs: link.clock.nowMs(),
-    blocks: withBlocks(cutover.blocks, cutover.topics),
-    hadSteadyWriters: silenceMs <= cutover.quietPeriodMs,
-    quietPeriodMs,
-  }
+  return { ...blocking(link, cutover), hadSteadyWriters: silenceMs <= cutover.quietPeriodMs, quietPeriodMs }
 }
+
+const blocking = ({ clock }: CutoverLink, { blocks, topics }: CutoverRecord): Partial<CutoverRecord> => ({
+  state: 'BLOCKING',
+  writesEndedMs: clock.nowMs(),
+  blocks: withBlocks(blocks, topics),
+})
 
 function deletedTopics({ mirrors }: CutoverLink, { topics }: CutoverRecord): string[] {
   const present = new Set(mirrors.map(({ mirrorTopic }) => mirrorTopic))
@@ -113,8 +119,11 @@ function deletedTopics({ mirrors }: CutoverLink, { topics }: CutoverRecord): str
 function assertMirroring(link: CutoverLink, cutover: CutoverRecord): void {
   const [deleted] = deletedTopics(link, cutover)
   if (deleted) throw new CutoverFailure(`Mirror topic "${deleted}" was deleted.`)
-  const isPromoted = (mirror: MirrorRecord): boolean => cutover.state === 'PROMOTING' && hasBegunToStop(mirror)
-  const changed = link.mirrors.find(mirror => mirror.state !== 'ACTIVE' && !isPromoted(mirror))
+  const isExpected = (mirror: MirrorRecord): boolean =>
+    cutover.isOfPromote
+      ? hasBegunToStop(mirror)
+      : mirror.state === 'ACTIVE' || (cutover.state === 'PROMOTING' && hasBegunToStop(mirror))
+  const changed = link.mirrors.find(mirror => !isExpected(mirror))
   if (changed) throw new CutoverFailure(`Mirror topic "${changed.mirrorTopic}" is now ${changed.state}.`)
   if (link.configs.must('cluster.link.paused')) throw new CutoverFailure('The link was paused.')
 }

@@ -11,6 +11,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
+import { accepts } from '../../../core/vocabulary/losses.ts'
 import { coded } from '../../../core/vocabulary/warnings.ts'
 import type {
   CutoverRecord,
@@ -25,18 +26,13 @@ import type { LinkEngine, MirrorSelection } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { SourceError } from '../../ports/index.ts'
-import {
-  type OperationContext,
-  querySource,
-  recording,
-  requireLink,
-  requireRunning,
-} from '../../runtime/operation-context.ts'
+import { type OperationContext, recording, requireLink, requireRunning } from '../../runtime/operation-context.ts'
 import { blockedTopicsOf, isBeforePromote, isInProgress, writeBlockOf } from '../../state/records/cutover-record.ts'
-import { lateBlocksOf, withTimeToSweep } from '../../state/records/late-blocks.ts'
+import { withTimeToSweep } from '../../state/records/late-blocks.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { writeDeniedTopics } from '../../tasks/acls/fence-acls.ts'
 import { drainForwarding } from '../../tasks/promotion/drain-forwarding.ts'
+import { producerWaitText } from '../../tasks/promotion/source-producers.ts'
 import { leftoverBlocks, runningCutoverText } from '../../views/cutover-view.ts'
 import { retryWindowWarnings } from '../../views/retry-window-view.ts'
 import { hasOnlyForwardedWrites, produceTraffic } from '../../views/traffic-view.ts'
@@ -49,7 +45,6 @@ import {
   type UnmirroredTopic,
   unmirroredTopics,
 } from '../mirrors/topics-left-behind.ts'
-import { checkWriteBlock } from './access-checks.ts'
 import { AclCreations } from './acl-creations.ts'
 import { BlockKeeper } from './block-keeper.ts'
 import {
@@ -58,15 +53,15 @@ import {
   type CutoverLink,
   cutoverQueue,
   hasBegunToStop,
-  QUIET_PERIOD_MS,
-  TIMEOUT_MS,
 } from './cutover-link.ts'
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
+import { mayBlockByDefault, needsBlock, waitingUnits } from './default-block.ts'
 import { Drain } from './drain.ts'
 import { HoldGate, holdLimitMs } from './hold-gate.ts'
+import { planCutover } from './plan-cutover.ts'
 import { checkReadiness, preventsCutover } from './readiness.ts'
 import { awaitsFetch, retrySyncs } from './refresh-link.ts'
-import { isRefusal, planBlock, withoutLateEntries } from './write-block.ts'
+import { isRefusal } from './write-block.ts'
 import { WriterPace } from './writer-pace.ts'
 
 type Context = Pick<
@@ -100,6 +95,7 @@ const MIRROR_WAIT_MS = 10_000
 /** A step that is abandoned after this long reports its pending request, not what it last waited for. */
 const SILENCE_MS = 2000
 const TIMED_OUT = new Error('the cutover timed out')
+const PROMOTES_PERIOD_MS = 5000
 const POLL_MS = 100
 const RETRY_MS = 500
 
@@ -123,6 +119,7 @@ export class Cutovers implements CutoversApi {
     for (const { linkId, cutover } of this.#context.desired.links())
       if (cutover) this.#drive(linkId, { isResumed: true })
     void this.#blocks.watch(this.#term.signal)
+    void this.#watchPromotes(this.#term.signal)
   }
 
   stop(): void {
@@ -171,7 +168,8 @@ export class Cutovers implements CutoversApi {
       coming,
       cutover: desired.link(link.linkId)?.cutover,
     }
-    const report = await checkReadiness(checked, request)
+    const blockWrites = request.blockWrites ?? (await mayBlockByDefault(opened))
+    const report = await checkReadiness(checked, { ...request, blockWrites })
     // The end of the term has aborted the checks, so their failures say nothing about the link. The caller retries.
     if (signal.aborted)
       throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node lost that role during the readiness check' })
@@ -186,22 +184,12 @@ export class Cutovers implements CutoversApi {
     const last = link.cutover
     if (last && hasSelection(last, request.selection)) {
       const isDone = last.state === 'COMPLETED' && this.#runningTopics(link, request.selection).length === 0
+      if (isInProgress(last) && accepts(request, 'SOURCE_WRITES'))
+        await recording(() => this.#change(link.linkId, { awaitedTopics: [] }, isInProgress))
       if (isDone || isInProgress(last)) return this.describe(name)
     }
     if (last && isInProgress(last)) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
-    const cutover = await this.#plan(link, request)
-    try {
-      await recording(() =>
-        this.#context.linkChanges.update(link.linkId, current => {
-          if (current.cutover?.startTimeMs !== last?.startTimeMs) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
-          if (current.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: name })
-          return { ...current, cutover: { ...cutover, blocks: current.cutover?.blocks ?? [] } }
-        }),
-      )
-    } finally {
-      // A write that failed may still have become durable.
-      this.#drive(link.linkId, { isResumed: false })
-    }
+    await this.#begin(link, await this.#plan(link, request))
     return this.describe(name)
   }
 
@@ -297,40 +285,49 @@ export class Cutovers implements CutoversApi {
     const problem = checks.flatMap(({ findings }) => findings).find(({ status }) => preventsCutover(status, request))
     if (problem)
       throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${problem.subject}: ${problem.message}` })
-    const opened = this.#open(link, topics)
-    const { source, mirrors, clock, signal, forwarding } = opened
-    const atSource = request.blockWrites
-      ? await querySource(link.name, source, () => source.describeAcls(signal))
-      : undefined
-    const late = lateBlocksOf(link.cutover, clock.nowMs())
-    const acls = atSource?.kind === 'acls' ? withoutLateEntries(atSource.acls, late, link.linkId) : undefined
-    // The ACLs may differ from those that the checks have read.
-    const refusal =
-      acls && checkWriteBlock(opened, { kind: 'acls', acls }, request).find(({ status }) => status === 'FAILED')
-    if (refusal)
-      throw linkError('CUTOVER_NOT_READY', { link: link.name, problem: `${refusal.subject}: ${refusal.message}` })
-    return {
-      state: acls || forwarding ? 'PREPARING' : 'DRAINING',
-      pattern: 'pattern' in request.selection ? request.selection.pattern : null,
-      topics: planBlock(mirrors, acls, {
-        allowsEveryone: request.sourceAllowsEveryone,
-        earlier: link.cutover?.blocks ?? [],
-      }),
-      blocksWrites: acls !== undefined,
-      blocks: [],
-      hadSteadyWriters: false,
-      lateAclsUntilMs: late.length > 0 ? (link.cutover?.lateAclsUntilMs ?? -1) : -1,
-      lateTopics: late,
-      quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS,
-      mayShortenQuietPeriod: request.quietPeriodMs === undefined,
-      startTimeMs: clock.nowMs(),
-      deadlineMs: clock.nowMs() + (request.timeoutMs ?? TIMEOUT_MS),
-      writesEndedMs: -1,
-      writableMs: -1,
-      strandedRecords: -1,
-      rollbackReason: null,
-      warnings: [],
+    const blocksByDefault = checks.some(({ name }) => name === 'write-block')
+    return await planCutover(link, this.#open(link, topics), { ...request, blocksByDefault })
+  }
+
+  /** Records the cutover unless another has begun since `link` was read, and drives it. */
+  async #begin({ linkId, name, cutover: last }: LinkRecord, cutover: CutoverRecord): Promise<void> {
+    try {
+      await recording(() =>
+        this.#context.linkChanges.update(linkId, current => {
+          if (current.cutover?.startTimeMs !== last?.startTimeMs) throw linkError('CUTOVER_IN_PROGRESS', { link: name })
+          if (current.deletingSinceMs !== undefined) throw linkError('LINK_BEING_DELETED', { link: name })
+          return { ...current, cutover: { ...cutover, blocks: current.cutover?.blocks ?? [] } }
+        }),
+      )
+    } finally {
+      // A write that failed may still have become durable.
+      this.#drive(linkId, { isResumed: false })
     }
+  }
+
+  async #watchPromotes(signal: AbortSignal): Promise<void> {
+    const { desired, clock, logger } = this.#context
+    while (!signal.aborted) {
+      await sleep(clock, PROMOTES_PERIOD_MS, signal)
+      await mapAll(signal.aborted ? [] : [...desired.links()], link =>
+        this.#blockForPromotes(link).catch(error =>
+          logger.warn('the producers of a promote could not be blocked', { link: link.name, error: messageOf(error) }),
+        ),
+      )
+    }
+  }
+
+  /** A promote gets its write block from a cutover, which records it, watches it, and lifts it if the promote stalls. */
+  async #blockForPromotes(link: LinkRecord): Promise<void> {
+    const units = await mapAll(waitingUnits(this.#context.desired, link), async records => {
+      const names = records.map(({ mirrorTopic }) => mirrorTopic)
+      const unit = this.#open(link, names)
+      return (await mayBlockByDefault(unit)) && (await needsBlock(unit)) ? names : []
+    })
+    const names = units.flat()
+    if (names.length === 0) return
+    const planned = await planCutover(link, this.#open(link, names), { selection: { names }, blocksByDefault: true })
+    if (planned.blocksWrites) await this.#begin(link, { ...planned, isOfPromote: true })
   }
 
   /** The queue admits one driver per link, and the engine waits for it when it stops. */
@@ -393,7 +390,9 @@ export class Cutovers implements CutoversApi {
       const leftBehind = () => this.#leftBehind(record, cutover)
       const promote = () => promoteUnchecked(this.#context, linkId, { topics, signal })
       const link = this.#open(record, topics, signal)
-      return runStep({ ...link, creations: run.creations, promote, syncPartitions, leftBehind }, cutover, run)
+      const recentProducer = () => this.#recentProducer(link, cutover)
+      const { creations } = run
+      return runStep({ ...link, creations, promote, recentProducer, syncPartitions, leftBehind }, cutover, run)
     }
     try {
       return await (isReversible() ? this.#interruptible(linkId, deadlineMs, step) : step(this.#term.signal))
@@ -401,6 +400,14 @@ export class Cutovers implements CutoversApi {
       if (isReversible() && isFatal(error)) return await giveUp(messageOf(error))
       throw error
     }
+  }
+
+  async #recentProducer(link: CutoverLink, { awaitedTopics }: CutoverRecord): Promise<string | undefined> {
+    const { activity } = requireRunning(this.#context, link.linkId).runtime
+    const names = new Set(awaitedTopics)
+    const awaited = link.mirrors.filter(({ mirrorTopic }) => names.has(mirrorTopic))
+    const reason = (await mapAll(awaited, mirror => activity.recentProducer(mirror, link.source))).find(Boolean)
+    return reason && producerWaitText(reason)
   }
 
   /** Abandons a step at the deadline or at an abort. Its signal then keeps it from beginning any further change. */

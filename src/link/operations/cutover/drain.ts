@@ -1,6 +1,7 @@
 /**
  * Decides when a cutover may promote: the source's logs and synced offsets have been quiet for the quiet period, the
- * mirrors have every record, and the last batches are equal. After a restart, the observation starts again.
+ * mirrors have every record, the last batches are equal, and no slow producer may still be writing. After a restart,
+ * the observation starts again.
  * Forwarded writes are held meanwhile, so they do not count against the quiet period.
  */
 
@@ -57,9 +58,10 @@ export class Drain {
       if (!this.#isVerified) return this.#change.reason
     }
     const { forwarding } = link
-    if (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
-      return undefined
-    return observed.sinceMs - this.#change.atMs < cutover.quietPeriodMs ? this.#change.reason : undefined
+    const isQuiet =
+      observed.sinceMs - this.#change.atMs >= cutover.quietPeriodMs ||
+      (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
+    return isQuiet ? await link.recentProducer() : this.#change.reason
   }
 
   /** `sinceMs` is the monotonic time at which the observation began. */

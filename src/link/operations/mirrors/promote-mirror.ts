@@ -1,10 +1,11 @@
-/** Promote: the mirror becomes writable once it holds everything that its source has. */
+/** Promote: the mirror becomes writable once it holds everything that its source has, and its producers have stopped. */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { type Phase, Phases } from '../../../core/async/phases.ts'
 import { within } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { type Acceptance, accepts } from '../../../core/vocabulary/losses.ts'
 import { coded, distinct, warned } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { overlapsMax } from '../../mirror/partition/stop-point.ts'
@@ -22,10 +23,12 @@ import { forwardingKeyOf } from '../../state/records/mirror-record.ts'
 import { transition } from '../../state/transition.ts'
 import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-check.ts'
 import { isPromoted } from '../../tasks/promotion/promotion-units.ts'
+import { awaitsProducers, withRecentProducer } from '../../tasks/promotion/source-producers.ts'
 import { plannedMarkerWarnings } from '../stop/end-markers.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
 import { withRetentionAtRisk } from '../stop/stop-retention.ts'
 import { type JoinUnit, unitJoiner } from './join-unit.ts'
+import type { AlterMirrorsRequest } from './mirror-request.ts'
 import { ACCEPT_FILLERS, deletedAtSource, fillersFor, needsConsent } from './overtaken-mirror.ts'
 
 type Context = Pick<
@@ -46,6 +49,8 @@ type Context = Pick<
 const MARKER_PREVIEW_MS = 500
 
 const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records stay at the source.'
+const AWAITS_PRODUCERS =
+  'The promote waits until its producers have stopped. If they keep writing, it blocks them where the link may.'
 
 /**
  * Resolves when the promote is accepted, with what it still waits for. Rejects, and changes nothing, if the mirror's
@@ -54,18 +59,19 @@ const STOP_PRODUCERS = 'Make sure that its producers have stopped: later records
 export async function promoteMirror(
   context: Context,
   id: MirrorId,
-  { phases, joinUnit }: { readonly phases: Phases; readonly joinUnit: JoinUnit },
+  { phases, joinUnit, ...request }: Acceptance & { readonly phases: Phases; readonly joinUnit: JoinUnit },
 ): Promise<ActionResult> {
   return await phases.run(async phase => {
     // The check runs outside the mirror's queue, so that a failover never waits for an unresponsive source.
-    const check = await assertPromotable(context, id)
+    const acceptsWrites = accepts(request, 'SOURCE_WRITES')
+    const check = await assertPromotable(context, id, { acceptsWrites })
     await phase.barrier()
     // The dry run reports a log that cannot be read. The promote itself waits for it anyway.
     const { logs } = await within(previewLogs(context, check), context.clock, MARKER_PREVIEW_MS).catch(() => ({
       logs: [],
     }))
     await phase.barrier()
-    await accept(context, check.record, { phase, joinUnit })
+    await accept(context, check.record, { phase, joinUnit, acceptsWrites })
     return warned(resultOf(check), plannedMarkerWarnings(logs))
   })
 }
@@ -90,17 +96,32 @@ export async function promoteUnchecked(
   await mapAll(records, record => phases.run(phase => accept(context, record, { phase, joinUnit, signal })))
 }
 
+interface Accepting {
+  readonly phase: Phase
+  readonly joinUnit: JoinUnit
+  readonly signal?: AbortSignal
+  readonly acceptsWrites?: boolean
+}
+
 async function accept(
   context: Context,
   id: MirrorId,
-  { phase, joinUnit, signal }: { readonly phase: Phase; readonly joinUnit: JoinUnit; readonly signal?: AbortSignal },
+  { phase, joinUnit, signal, acceptsWrites }: Accepting,
 ): Promise<void> {
   const togetherOf = await joinUnit()
   const event = { event: 'promote', reason: 'promote requested' } as const
-  await context.operations.run(mirrorQueue(id), () => {
+  await context.operations.run(mirrorQueue(id), async () => {
     // A cutover that has stopped waiting for this request may have lifted its write block.
     signal?.throwIfAborted()
-    return context.changes.transition(id, event, (next, before) => ({ ...next, together: togetherOf(before) }))
+    const acceptance = acceptsWrites ? ({ acceptsSourceWrites: true } as const) : {}
+    await context.changes.transition(id, event, (next, before) => ({
+      ...next,
+      ...acceptance,
+      together: togetherOf(before),
+    }))
+    // A promote that was already pending has had no transition.
+    if (acceptsWrites)
+      await context.changes.update(id, record => (isPromoted(record) ? { ...record, ...acceptance } : record))
   })
   await phase.barrier()
   await context.reconcile()
@@ -137,10 +158,12 @@ export async function assertAllPromotable(context: Context, linkId: Uuid, topics
 export async function previewPromote(
   context: Context,
   id: MirrorId,
-  { isPoll = false }: { readonly isPoll?: boolean },
+  request: Pick<AlterMirrorsRequest, 'isPoll' | 'isOfCutover' | 'accept'>,
 ): Promise<ActionResult> {
-  const check = await assertPromotable(context, id)
-  const result = isPoll ? resultOf(check) : await withHandOver(context, check)
+  // A cutover waits for the producers itself.
+  const acceptsWrites = request.isOfCutover === true || accepts(request, 'SOURCE_WRITES')
+  const check = await assertPromotable(context, id, { acceptsWrites })
+  const result = request.isPoll ? resultOf(check) : await withHandOver(context, check)
   return await withRetentionAtRisk(context, check.record, result)
 }
 
@@ -169,7 +192,11 @@ interface PromoteCheck extends MirrorCheck {
   readonly lastWriteAgeMs: number | undefined
 }
 
-async function assertPromotable(context: Context, id: MirrorId): Promise<PromoteCheck> {
+async function assertPromotable(
+  context: Context,
+  id: MirrorId,
+  { acceptsWrites }: { readonly acceptsWrites: boolean },
+): Promise<PromoteCheck> {
   const record = assertTransition(context, id, 'promote')
   const link = context.desired.link(id.linkId)?.name ?? id.linkId
   const { runtime, source } = requireRunning(context, id.linkId)
@@ -189,20 +216,19 @@ async function assertPromotable(context: Context, id: MirrorId): Promise<Promote
     ]),
   )
   if (difference !== undefined) throw linkError('MIRROR_CANNOT_STOP', { topic: record.mirrorTopic, reason: difference })
-  const withWrites = (warning: string, lastWriteAgeMs?: number) => ({
-    ...check,
-    lastWriteAgeMs,
-    writeWarning: `${warning} ${STOP_PRODUCERS}`,
-  })
+  const topic = `Source topic "${record.sourceTopic}"`
+  const waits = !acceptsWrites && awaitsProducers(context.desired, record)
+  const { activity } = runtime
   try {
-    const ageMs = await source.whileResponding(() => runtime.activity.lastWriteAgeMs(record, source, check))
-    if (ageMs === undefined) return { ...check, lastWriteAgeMs: undefined }
-    const seconds = Math.max(1, Math.ceil(ageMs / 1000))
-    return withWrites(`Source topic "${record.sourceTopic}" received writes in the last ${seconds} s.`, ageMs)
+    const lastWriteAgeMs = await source.whileResponding(() => activity.lastWriteAgeMs(record, source, check))
+    const checked = { ...(waits ? await withRecentProducer({ activity, source }, check) : check), lastWriteAgeMs }
+    if (lastWriteAgeMs === undefined) return checked
+    const seconds = Math.max(1, Math.ceil(lastWriteAgeMs / 1000))
+    const advice = waits ? AWAITS_PRODUCERS : STOP_PRODUCERS
+    return { ...checked, writeWarning: `${topic} received writes in the last ${seconds} s. ${advice}` }
   } catch (error) {
-    return withWrites(
-      `Source topic "${record.sourceTopic}" could not be checked for recent writes (${messageOf(error)}).`,
-    )
+    const writeWarning = `${topic} could not be checked for recent writes (${messageOf(error)}). ${STOP_PRODUCERS}`
+    return { ...check, lastWriteAgeMs: undefined, writeWarning }
   }
 }
 

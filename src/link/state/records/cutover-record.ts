@@ -29,6 +29,8 @@ export const cutoverFields = struct({
   lateAclsUntilMs: float64({ tag: 2, default: -1 }),
   mayShortenQuietPeriod: bool({ tag: 3 }),
   lateTopics: array(struct(topicFields), { tag: 4, nullable: '0+', default: null }),
+  awaitedTopics: list(string, { tag: 5 }),
+  isOfPromote: bool({ tag: 6 }),
 })
 
 type Stored = Omit<CutoverRecord, 'state' | 'blocks' | 'lateTopics'> & {

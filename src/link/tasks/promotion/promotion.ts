@@ -1,6 +1,6 @@
 /**
- * Waits until PENDING_STOPPED mirrors have caught up, then records the decision to stop them. Each phase runs for all
- * units at once. The reconciler completes the stop.
+ * Waits until PENDING_STOPPED mirrors have caught up and their producers have stopped, then records the decision to
+ * stop them. Each phase runs for all units at once. The reconciler completes the stop.
  */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
@@ -13,11 +13,13 @@ import { forwardsWhileWaiting } from '../../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
+import type { SourceActivity } from '../topics/source-activity.ts'
 import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
 import { holdAgain, isNearlyCaughtUp, releaseIfOverdue } from './promote-hold.ts'
 import { isPromoted, type PromotionUnit, promotionUnits } from './promotion-units.ts'
+import { awaitsProducers, withRecentProducer } from './source-producers.ts'
 
 type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
 
@@ -25,6 +27,7 @@ export interface PromotionParts extends Parts, FinalSyncParts {
   readonly link: {
     readonly linkId: MirrorRecord['linkId']
     readonly source: SourceCluster
+    readonly activity: SourceActivity
     readonly schemas: { readonly isEnabled: boolean }
     mirror(mirrorTopic: string): MirrorTopic | undefined
     freezeFetching(mirrorTopic: string): Promise<() => void>
@@ -53,7 +56,7 @@ export async function promoteReady(parts: PromotionParts): Promise<void> {
 
 /** Tries the steps of a promote while writes are still forwarded. Resolves to true if it has held them. */
 async function holdIfReady(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase) {
-  const checks = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
+  const checks = await mapAll(records, record => checkPromote(parts, record))
   if (blockedBy !== undefined || !(await isNearlyCaughtUp(parts, checks, parts.signal))) {
     reportAll(parts, checks, blockedBy)
     return false
@@ -66,7 +69,7 @@ async function holdIfReady(parts: PromotionParts, { records, blockedBy }: Promot
 async function promoteUnit(parts: PromotionParts, { records, blockedBy }: PromotionUnit, phase: Phase): Promise<void> {
   await mapAll(records, record => drainForwarding(parts, record))
   await phase.barrier()
-  const before = await mapAll(records, record => checkMirror(parts, record, requested(parts)))
+  const before = await mapAll(records, record => checkPromote(parts, record))
   // Errors of the last round stay visible until the final syncs have run again; otherwise the reason would alternate.
   if (!isCaughtUp(before, blockedBy)) return void reportAll(parts, before, blockedBy)
   const errors = await phase.once(syncUnits, parts, records)
@@ -87,7 +90,7 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
     await phase.barrier()
     const current = records.flatMap(({ linkId, mirrorTopic }) => parts.desired.mirror(linkId, mirrorTopic) ?? [])
     const checks = await mapAll(current, async record => {
-      const check = await checkMirror(parts, record, requested(parts))
+      const check = await checkPromote(parts, record)
       // Flush before the decision, or a power failure could lose records that the promote has guaranteed.
       await mapAll(check.logs, log => log.flush())
       return check
@@ -104,7 +107,11 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
   }
 }
 
-const requested = ({ link, signal }: PromotionParts) => ({ source: link.source, signal })
+async function checkPromote(parts: PromotionParts, record: MirrorRecord): Promise<MirrorCheck> {
+  const { link, desired, signal } = parts
+  const check = await checkMirror(parts, record, { source: link.source, signal })
+  return awaitsProducers(desired, record) ? await withRecentProducer(link, check) : check
+}
 
 /** A record that arrived after the final schema sync began may have a schema that this sync did not see. */
 function lateRecords(

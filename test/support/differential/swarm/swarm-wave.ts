@@ -332,7 +332,10 @@ export class SwarmWave {
         const rows = await this.#link(link).tryAlter(
           action,
           left.map(({ history }) => history.mirror),
-          this.#hasFillerTombstones && action === 'failover' ? { accept_fillers: true } : {},
+          {
+            ...(this.#hasFillerTombstones && action === 'failover' && { accept_fillers: true }),
+            ...(action === 'promote' && { accept: ['SOURCE_WRITES'] }),
+          },
         )
         const errorOf = ({ history }: MirrorRun) =>
           rows.find(row => row.mirror_topic_name === history.mirror)?.error_message ?? ''

@@ -77,7 +77,8 @@ export class Operator {
         if (isStop) requestedMs[action] ??= site.elapsedMs
         else if (options.acceptFillers) requestedMs.acceptFillers ??= site.elapsedMs
       if (isStop) for (const mirror of mirrors) mirror.isStopRefused = true
-      const rows = await engine.alterMirrors(LINK, action, { ...options, selection: { names }, validateOnly: false })
+      const request = { accept: ['SOURCE_WRITES'], ...options, selection: { names }, validateOnly: false }
+      const rows = await engine.alterMirrors(LINK, action, request)
       for (const { mirrorTopicName, errorCode, errorMessage } of rows) {
         const mirror = mirrors[names.indexOf(mirrorTopicName)] as Mirror
         if (isStop && errorCode === null) mirror.accepted.add('stop')

@@ -92,6 +92,7 @@ export function send(
     selection: { names: topics },
     validateOnly: false,
     together,
+    ...(action === 'promote' && { accept: ['SOURCE_WRITES'] }),
     ...(isRestore
       ? { accept: (isDeliberate ?? fixture.random() < 0.7) ? ['PRIMARY_RESTORED'] : [], paused: fixture.random() < 0.2 }
       : {}),

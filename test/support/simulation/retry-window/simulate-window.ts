@@ -111,7 +111,7 @@ class History {
     const names = [...running].map(({ mirrorTopic }) => mirrorTopic).filter(topic => topics.includes(topic))
     if (names.length === 0) return
     const action = fixture.random() < 0.5 ? 'promote' : 'failover'
-    const request = { selection: { names }, validateOnly: false }
+    const request = { selection: { names }, validateOnly: false, accept: ['SOURCE_WRITES'] }
     void fixture.request(`${action} ${names}`, fixture.engine.alterMirrors('west', action, request))
   }
 

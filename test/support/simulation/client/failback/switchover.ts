@@ -187,8 +187,8 @@ export class Switchover {
     const { topic } = this
     if (action === 'failover') topic.mayDiverge = true
     const selection = { names: [topic.name] }
-    // Either copy can be given up on purpose.
-    const accept = ['PRIMARY_RESTORED']
+    // Either copy can be given up on purpose, and the applications have left the source of a promote.
+    const accept = [action === 'promote' ? 'SOURCE_WRITES' : 'PRIMARY_RESTORED']
     const [row] = await engine.alterMirrors(LINK, action, { selection, validateOnly: false, accept, ...options })
     return row as AlterMirrorRow
   }
