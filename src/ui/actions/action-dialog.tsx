@@ -97,7 +97,7 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
       )}
       {(facts?.options ?? [])
         .filter(flag => flag !== 'together' || topics.length > 1)
-        .filter(flag => flag !== 'acceptMissingRecords' && flag !== 'recopy' && flag !== 'requireCut')
+        .filter(flag => !['acceptMissingRecords', 'recopy', 'requireCut', 'exportDivergent'].includes(flag))
         .filter(flag => flag !== 'acceptFillers' || isClientMode.value)
         .filter(flag => !isRecoveryOption(flag))
         .map(flag => (
