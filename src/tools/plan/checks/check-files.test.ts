@@ -48,7 +48,7 @@ async function draftWith(
   const draft = {
     place,
     request: { link: 'from-source', selection: new Map(), nodes: [NODE] },
-    source: cluster,
+    source: { ...cluster, selected: [] },
     destination: { ...cluster, brokerConfig, ...more },
     choice: { mode },
     estimates: { localBytes: 2 ** 30, diskBytes: 2 ** 31 },
