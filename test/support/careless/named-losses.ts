@@ -16,6 +16,7 @@ export type NamedLoss =
 
 /** A code without a row excuses nothing, so a new code that permits a loss must state here which one. */
 const CODES: Readonly<Record<string, 'stranded' | 'last-copy' | 'listed groups' | 'all groups'>> = {
+  SOURCE_WRITES: 'stranded',
   PRIMARY_RESTORED: 'stranded',
   RECORDS_NOT_EXPORTED: 'last-copy',
   GROUPS_NOT_SELECTED: 'listed groups',

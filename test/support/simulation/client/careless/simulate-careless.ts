@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AclPattern, WILDCARD } from '../../../../../src/broker/metadata/acl.ts'
 import { messageOf } from '../../../../../src/core/errors.ts'
-import type { Uuid } from '../../../../../src/core/uuid.ts'
+import { type Uuid, ZERO_UUID } from '../../../../../src/core/uuid.ts'
+import { FindCoordinatorApi } from '../../../../../src/kafka/protocol/messages/10-find-coordinator.ts'
 import { CarelessOperator, type Cluster, type Desk, FAILOVER_MS } from '../../../careless/operator.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
@@ -124,7 +125,9 @@ class History {
     for (const site of sites.both) await this.#observe(site)
     for (const site of sites.both) site.startNodes()
     await sites.until(() => (sites.both.every(site => site.isWhole) ? undefined : 'the nodes do not start'))
-    // The policy would refuse the configs of __consumer_offsets.
+    // The policy would refuse the configs of the coordinators' topics, so these are created first.
+    const ofShares = { keyType: 2, coordinatorKeys: [`group:${ZERO_UUID}:0`] }
+    await sites.west.broker.node.call(FindCoordinatorApi, ofShares, { version: 6 })
     if (sites.plan.is('westHasPolicy')) installPolicy(sites.west.broker.node, () => true)
     const writeHistory = async (topic: Topic): Promise<void> => {
       for (let batch = 0; batch < 4; batch++) this.#applications.write(topic.home)
