@@ -6,7 +6,6 @@ import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { findMirrorAction, type MirrorActionOption, mirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import type { AlterMirrorsResponse } from '../../rest/schemas/mirrors.ts'
-import { endsAtCut } from '../../rest/text/consistency-text.ts'
 import { hadStopped } from '../../rest/text/failover-text.ts'
 import { call } from '../api/api-client.ts'
 import { mirrorActionPath } from '../api/paths.ts'
@@ -42,8 +41,6 @@ const RECOVERY_CHOICES: readonly (readonly [MirrorActionOption | undefined, stri
 
 const isRecoveryOption = (flag: MirrorActionOption): boolean => RECOVERY_CHOICES.some(([option]) => option === flag)
 
-const fallsBack = (row: AlterRow): boolean => Boolean(row.consistency) && !endsAtCut(row)
-
 export function ActionDialog({ link, action, topics, isWholeLink, close }: ActionDialogProps) {
   const { flags, accepted, dry, done, error, isLoading, act } = useAction(
     link,
@@ -51,11 +48,7 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
     isWholeLink ? undefined : topics,
   )
   const isConfirmed = useSignal(false)
-  const mayFallBack = useSignal(false)
   const isOfSets = action === 'failover' && hasSets(link)
-  const lacksConsent = isOfSets && !mayFallBack.value && dry.value?.some(fallsBack) === true
-  // A set can lose its cut after the dry run. The node rejects this option beside the latest offsets.
-  const requiresCut = isOfSets && !mayFallBack.value && !flags.value.has('useLatestOffsets')
   const facts = findMirrorAction(action)
   const { label, what } = textOf(action)
   const subject = topics.length === 1 ? (topics[0] ?? '') : counted(topics.length, 'mirror')
@@ -77,8 +70,8 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
           <Button onClick={close}>Cancel</Button>
           <Button
             tone={facts?.losesData ? 'danger' : 'primary'}
-            disabled={!canDo || isLoading.value || lacksConsent || (typed !== undefined && !isConfirmed.value)}
-            onClick={() => act(requiresCut ? ['requireCut'] : [])}
+            disabled={!canDo || isLoading.value || (typed !== undefined && !isConfirmed.value)}
+            onClick={act}
           >
             {label} {topics.length > 1 ? counted(topics.length, 'mirror') : ''}
           </Button>
@@ -121,16 +114,6 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
         accepted={[...accepted.value]}
         toggle={code => (accepted.value = toggled(accepted.peek(), code))}
       />
-      {isOfSets && canDo ? (
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={mayFallBack.value}
-            onClick={() => (mayFallBack.value = !mayFallBack.peek())}
-          />
-          Let a consistency set fall back if it cannot end at its cut. Its application can then repeat output.
-        </label>
-      ) : null}
       {typed !== undefined && canDo ? <TypedName name={typed} isConfirmed={isConfirmed} /> : null}
     </Dialog>
   )
@@ -181,11 +164,11 @@ function useAction(link: string, action: string, topics: readonly string[] | und
   const done = useSignal<readonly AlterRow[] | undefined>(undefined)
   const error = useSignal<unknown>(undefined)
   const isLoading = useSignal(false)
-  const loadInto = async (into: typeof dry, isDry: boolean, more: readonly MirrorActionOption[] = []) => {
+  const loadInto = async (into: typeof dry, isDry: boolean) => {
     const [requested, losses] = [flags.peek(), accepted.peek()]
     const body = {
       ...(topics ? { mirror_topic_names: topics } : { mirror_topic_name_pattern: '.*' }),
-      ...Object.fromEntries([...requested, ...more].map(flag => [mirrorActionOptions[flag].field, true])),
+      ...Object.fromEntries([...requested].map(flag => [mirrorActionOptions[flag].field, true])),
       ...(losses.size > 0 && { accept: [...losses] }),
     }
     const query = { validate_only: isDry ? 'true' : undefined }
@@ -211,7 +194,7 @@ function useAction(link: string, action: string, topics: readonly string[] | und
     done,
     error,
     isLoading,
-    act: (more: readonly MirrorActionOption[]) => loadInto(done, false, more),
+    act: () => loadInto(done, false),
   }
 }
 

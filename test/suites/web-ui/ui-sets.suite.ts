@@ -76,25 +76,27 @@ test('the operator is told to move the clients only once the whole set has faile
   }
 })
 
-test('a set falls back only with its own consent, even if it loses its cut after the dry run', { skip }, async () => {
-  const cut = { set: 'steady', cutTimeMs: 1, exportedRecords: null, exportDirectory: null }
-  for (const isConsistent of [true, false]) {
+test('a set falls back only if the operator accepts the loss that the node has refused', { skip }, async t => {
+  const row = { mirrorTopicName: 'orders', errorCode: null, errorMessage: null, lags: [], partitions: [] }
+  const refusal = { errorCode: 40002, lossCode: 'CUT_NOT_USED', errorMessage: 'The cut is torn.' } as const
+  let hasCut = true
+  t.mock.method(engine, 'alterMirrors', async (...[, , { accept }]: Parameters<FakeEngine['alterMirrors']>) => [
+    { ...row, openTransactions: 0, ...(!hasCut && !accept?.includes('CUT_NOT_USED') && refusal) },
+  ])
+  for (hasCut of [true, false]) {
     engine.mirrors = [fakeMirror('orders')]
-    const row = { errorCode: null, errorMessage: null, lags: [], partitions: [], openTransactions: 0 }
-    const consistency = { ...cut, isConsistent, reason: isConsistent ? null : 'the cut is torn' }
-    engine.rows = [{ ...row, mirrorTopicName: 'orders', consistency }]
     const { page } = await browser.open(`${url}/#/links/west`)
     await page.getByRole('button', { name: 'Fail over link' }).click()
     const dialog = page.getByRole('dialog')
     const act = dialog.getByRole('button', { name: 'Fail over' })
-    await dialog.getByRole('textbox').fill('orders')
-    equal(await act.isEnabled(), isConsistent)
-    if (!isConsistent) {
-      await dialog.getByText('would not fail over exactly once: the cut is torn').waitFor()
-      await dialog.getByRole('checkbox', { name: 'Let a consistency set fall back' }).check()
+    if (!hasCut) {
+      await dialog.getByText('The cut is torn.').first().waitFor()
+      equal(await act.isEnabled(), false)
+      await dialog.getByRole('checkbox', { name: 'Accept this loss (CUT_NOT_USED)' }).check()
     }
+    await dialog.getByRole('textbox').fill('orders')
     deepEqual(await seriousFindings(page), [])
     const [request] = await Promise.all([page.waitForRequest(/:failover$/), act.click()])
-    deepEqual(request.postDataJSON(), { mirror_topic_name_pattern: '.*', ...(isConsistent && { require_cut: true }) })
+    deepEqual(request.postDataJSON(), { mirror_topic_name_pattern: '.*', ...(!hasCut && { accept: ['CUT_NOT_USED'] }) })
   }
 })
