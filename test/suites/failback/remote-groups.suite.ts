@@ -88,10 +88,13 @@ test('what groups commit in mirrors comes back to the sources, both ways on one 
   deepStrictEqual(await agree(pair, 'committed', 'east-app'), { 'payments-0': 7 })
   deepStrictEqual(await agree(pair, 'committed', 'west-own'), { 'payments-1': 8 })
   deepStrictEqual(await agree(pair, 'committed', 'east-own'), { 'orders-1': 9 })
-  await west.share('s', { group: 'west-jobs', topic: 'orders', count: 10 })
+  await west.share('s', { group: 'west-jobs', topic: 'orders', count: 60 })
   await east.share('t', { group: 'east-jobs', topic: 'payments', count: 60 })
-  await agree(pair, 'starts', 'west-jobs')
-  await agree(pair, 'starts', 'east-jobs')
+  // Both groups have lag 0, so the copies lie at the end, beyond the start offsets that their own clusters have stored.
+  await eventually(async () => {
+    deepStrictEqual(await east.starts('west-jobs'), { 'orders-0': 30, 'orders-1': 30 })
+    deepStrictEqual(await west.starts('east-jobs'), { 'payments-0': 30, 'payments-1': 30 })
+  })
   await quiet(both())
   // Also where they go back.
   await west.read('c', { group: 'west-app', topic: 'orders', count: 30, commit: { 'orders-0': 4, 'orders-1': 20 } })

@@ -90,6 +90,15 @@ test('the grants include what the readiness report asks for', async t => {
   deepStrictEqual(await grantedNames(withTopic(false)), [])
 })
 
+test('a link that may describe the selected groups still gets DESCRIBE on the others', async t => {
+  const groups = { resourceType: AclResource.GROUP, resourceName: 'shop', patternType: AclPattern.PREFIXED }
+  const source = await sourceWith(t, false, [allow(groups, 'User:link', AclOperation.ALL)], 'shop')
+  deepStrictEqual(
+    (await grantedNames(source)).filter(name => name.startsWith('GROUP')),
+    ['GROUP *'],
+  )
+})
+
 test('nodes get ALTER_CONFIGS on closed groups whose configs their principal may describe for a link', async t => {
   const groups = { resourceType: AclResource.GROUP, resourceName: 'shop', patternType: AclPattern.PREFIXED }
   const source = await sourceWith(t, false, [allow(groups, 'User:link', AclOperation.DESCRIBE_CONFIGS)], 'shop')

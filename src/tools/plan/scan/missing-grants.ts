@@ -75,16 +75,15 @@ export async function sourceGrants(
     ...onTopics,
     ...(onTopics.some(({ name, operations }) => name === '*' && operations.includes('READ')) ? [] : onOffsets),
     ...onGroups,
-    ...(await otherGroupGrants(source, onGroups)),
+    ...(await otherGroupGrants(source)),
     ...(mayHaveTransactions ? await transactionGrants(source) : []),
     ...clusterGrants(source, blocksWrites ? ['DESCRIBE', 'ALTER'] : ['DESCRIBE']),
   ]
 }
 
-/** Lets a drill find the unselected groups that read mirrored topics. That alone is never reported as missing. */
-async function otherGroupGrants(source: SourceScan, onSelected: readonly Grant[]): Promise<Grant[]> {
-  const hidden = onSelected.filter(({ operations }) => operations.includes('DESCRIBE'))
-  if (hidden.length === 0 || hidden.some(({ name }) => name === ALL.name)) return []
+/** A cutover or switchover is refused unless the link can find the unselected groups that read mirrored topics. */
+async function otherGroupGrants(source: SourceScan): Promise<Grant[]> {
+  if (source.groupFilters.some(({ name, patternType }) => name === ALL.name && patternType === 'LITERAL')) return []
   return await grantsOn(source, 'GROUP', [ALL], groupDenials(source.access.cluster.kafka))
 }
 

@@ -22,6 +22,8 @@ const AUDITED_ROUNDS = [2, 5, 7]
 const STALL_MS = 60_000
 /** For waits that only make the next step more effective. */
 const BRIEF_MS = 5000
+/** A link that has not drawn the offset sync leaves out the source's groups on purpose. */
+const WITHOUT_GROUPS = { 'consumer.offset.sync.enable': 'false' }
 const QUICK_SYNCS = { 'metadata.max.age.ms': '2000', 'topic.config.sync.ms': '3000' }
 
 export class SwarmWave {
@@ -109,7 +111,10 @@ export class SwarmWave {
     await eventually(() => this.#node.rest.call('GET', '/links'))
     await mapBounded(this.#plan.links, PARALLEL, ({ name, configs }) =>
       this.#repeat(() =>
-        MirrorLink.create(this.#node, name, { bootstrap: source.bootstrap, configs: { ...QUICK_SYNCS, ...configs } }),
+        MirrorLink.create(this.#node, name, {
+          bootstrap: source.bootstrap,
+          configs: { ...QUICK_SYNCS, ...WITHOUT_GROUPS, ...configs },
+        }),
       ),
     )
     await Promise.all([this.#createMirrors(this.runs), mapBounded(this.jobs, PARALLEL, job => job.start())])
