@@ -16,6 +16,7 @@ import type { CutEnding, CutRecord, CutTopic } from '../state/records/cut-record
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord } from '../state/records/record-codec.ts'
 import type { EngineParts } from '../tasks/engine-parts.ts'
+import { commitOverMembers, hasLastingMembers } from '../tasks/groups/commit-over-members.ts'
 import type { GroupSyncStates } from '../tasks/groups/group-sync-states.ts'
 import { placeText, recordOf } from '../tasks/groups/plan-group.ts'
 import { assertMayFallBack, type DecisionParts, decideCut, type LogAtCut, openAtCut } from './cut-decision.ts'
@@ -154,10 +155,10 @@ async function setGroup(
   const refusal =
     `a client has joined the group ${JSON.stringify(group)} or committed for it on this cluster. ` +
     `Stop its members, and reset it with kafka-consumer-groups: ${resets}`
-  if (found.hasMembers || writes.some(isForeign)) return refusal
+  if (hasLastingMembers(found) || writes.some(isForeign)) return refusal
   const next = recordOf(writes, { here: found.offsets, written })
   await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: next })])
-  const outcome = await admin().commitGroupOffsets(group, writes)
+  const outcome = await commitOverMembers({ destination, admin }, group, writes)
   if (outcome.kind !== 'failed') return outcome.kind === 'committed' ? undefined : refusal
   const remedy = outcome.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? `. ${OFFSETS_REMEDY}` : ''
   throw new Error(`the group ${JSON.stringify(group)} cannot be set: ${outcome.message}${remedy}`)

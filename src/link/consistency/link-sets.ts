@@ -190,7 +190,7 @@ export class LinkSets {
   groupProblem(set: ConsistencySet): string | undefined {
     const row = this.#groupsOf(set)
       .flatMap(group => this.#link.groupStates.rowsOf(group).map(([, status]) => status))
-      .find(({ state, topicType }) => topicType === 'LOCAL_MIRROR' && FOREIGN_STATES.has(state))
+      .find(row => row.topicType === 'LOCAL_MIRROR' && FOREIGN_STATES.has(row.state) && !row.hasRemovableMembers)
     return row && `the link cannot set the offsets of the group ${JSON.stringify(row.group)}: ${row.reason}`
   }
 

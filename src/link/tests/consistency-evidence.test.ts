@@ -1,5 +1,5 @@
 /** A set is consistent only on evidence, and what its definition lacks is protected as it would be without the set. */
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { deepEqual, equal, fail, match, notDeepEqual, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
@@ -259,6 +259,19 @@ for (const consents of [false, true])
       [!consents, !consents],
     )
   })
+
+test('a member that has committed nothing does not keep a set from its cut', async t => {
+  const fixture = await withAlerts(t)
+  const members = [{ memberId: 'pod', clientId: 'billing', clientHost: '/10.0.0.1', instanceId: null }]
+  const group = Object.assign(fixture.cluster.groups.get('billing') ?? fail(), { hasMembers: true, members })
+  const before = [...group.offsets.values()]
+  fixture.work(5)
+  await fixture.pass(10)
+  deepEqual([[...group.offsets.values()], fixture.set.state], [before, 'CONSISTENT'])
+  equal((await fixture.failOver({ accept: [] }))[0]?.consistency?.isConsistent, true)
+  equal(group.hasMembers, false)
+  notDeepEqual([...group.offsets.values()], before)
+})
 
 function transact(fixture: SetFixture, places: readonly (typeof ALERTS)[]): void {
   for (const place of places) fixture.writer.write(place, 1, { id: 30, epoch: 0 })

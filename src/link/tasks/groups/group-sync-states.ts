@@ -41,6 +41,8 @@ export interface GroupOffsetStatus {
   readonly reason: string | undefined
   /** Set for a CONFLICT in which the group has no members here and would resume below the source's commit. */
   readonly rewind?: Rewind | undefined
+  /** Set for IN_USE if a failover can remove the members, and then sets the offset. */
+  readonly hasRemovableMembers?: true
 }
 
 export class GroupSyncStates {

@@ -10,6 +10,7 @@ import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
 import { NodesDenied } from '../sync-task.ts'
+import { hasLastingMembers } from './commit-over-members.ts'
 import type { GroupKind } from './group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from './group-sync-states.ts'
 import { isClamped, placeText, planGroup, type Rewind, recordOf, rewindOf, type WantedOffset } from './plan-group.ts'
@@ -43,6 +44,7 @@ interface Outcome {
   readonly state: GroupSyncState
   readonly reason?: string
   readonly rewind?: Rewind | undefined
+  readonly hasRemovableMembers?: boolean
   /** A renewal repeats an unchanged commit so that it does not expire. */
   readonly write?: 'change' | 'renewal'
 }
@@ -118,7 +120,8 @@ async function commitWanted(parts: WriteGroupParts, { group, wanted }: GroupToSy
   const result: GroupCommit = writes.length === 0 ? { kind: 'committed' } : await kind.write(admin(), group, writes)
 
   for (const offset of [...plan.owned, ...plan.equal]) report(offset, held(offset))
-  for (const offset of plan.writes) report(offset, outcomeOf(offset, result, found.members))
+  const hasRemovableMembers = result.kind === 'in-use' && !hasLastingMembers(found)
+  for (const offset of plan.writes) report(offset, { ...outcomeOf(offset, result, found.members), hasRemovableMembers })
   for (const offset of plan.peers) report(offset, syncedByPeer)
   for (const offset of plan.conflicts)
     report(offset, {
@@ -178,7 +181,7 @@ function reporter(
   { group, sourceGroup }: GroupToSync,
   { topicType }: SyncedTopics,
 ): Report {
-  return (wanted, { state, reason, rewind, write }) => {
+  return (wanted, { state, reason, rewind, write, hasRemovableMembers }) => {
     const { topic, partition, offset, commit } = wanted
     const before = states.of(group, placeText(wanted))
     const isNewRead = commit.sequence !== before?.commit.sequence
@@ -201,6 +204,7 @@ function reporter(
       state,
       reason,
       rewind,
+      ...(hasRemovableMembers && { hasRemovableMembers }),
     })
   }
 }
