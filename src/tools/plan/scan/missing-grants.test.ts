@@ -92,7 +92,8 @@ test('the grants include what the readiness report asks for', async t => {
 
 test('a link that may describe the selected groups still gets DESCRIBE on the others', async t => {
   const groups = { resourceType: AclResource.GROUP, resourceName: 'shop', patternType: AclPattern.PREFIXED }
-  const source = await sourceWith(t, false, [allow(groups, 'User:link', AclOperation.ALL)], 'shop')
+  const acls = [AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS].map(each => allow(groups, 'User:link', each))
+  const source = await sourceWith(t, false, acls, 'shop')
   deepStrictEqual(
     (await grantedNames(source)).filter(name => name.startsWith('GROUP')),
     ['GROUP *'],
