@@ -4,6 +4,12 @@ import { abortable } from '../../core/async/abort.ts'
 import type { Clock } from '../../core/async/clock.ts'
 import type { GroupMembership } from '../../core/vocabulary/group-members.ts'
 import { checked } from '../../kafka/client/broker-error.ts'
+import {
+  GroupLister,
+  type GroupListerParts,
+  hasOfflineShareCoordinator,
+  SHARE_STATE_TOPIC,
+} from '../../kafka/client/group-listing.ts'
 import { groupMembers } from '../../kafka/client/group-members.ts'
 import {
   type Coordinators,
@@ -29,16 +35,14 @@ import {
   type SourceGroupOffsets,
   type StableGroupOffsets,
 } from '../../link/ports/index.ts'
-import { GroupLister, type GroupListerParts } from './group-listing.ts'
 import { readShareStarts } from './share-starts.ts'
-
-const SHARE_STATE_TOPIC = '__share_group_state'
 
 type ReadOffsets = BrokerCall<string, PartitionOffset[]>
 
 export class SourceGroups {
   readonly #client: KafkaClient
   readonly #pool: BrokerPool
+  readonly #metadata: GroupListerParts['metadata']
   readonly #lister: GroupLister
   readonly #list: NamesCall<SourceGroupListing>
   readonly #findCoordinators: NamesCall<Coordinators>
@@ -53,8 +57,13 @@ export class SourceGroups {
     this.#pool = pool
     const find: NamesCall<Coordinators> = (ids, signal) =>
       pool.sendToAny(to => findCoordinators(to, ids, { signal }), signal)
-    const metadata: GroupListerParts['metadata'] = (names, signal) => pool.metadata(names, { signal })
-    this.#lister = new GroupLister({ metadata, findCoordinators: find, connections, clock })
+    this.#metadata = (names, signal) => pool.metadata(names, { signal })
+    this.#lister = new GroupLister({
+      cluster: 'source',
+      metadata: this.#metadata,
+      probe: { findCoordinators: find, clock },
+      connections,
+    })
     this.#list = mergingNames((_, signal) => this.#lister.list(signal))
     this.#findCoordinators = mergingNames(find)
     this.#committed = perBroker(connections, offsetFetch)
@@ -118,22 +127,13 @@ export class SourceGroups {
       })
       const unset = starts.filter(({ offset, errorCode }) => offset < 0 && errorCode === ErrorCode.NONE)
       if (unset.length === 0) return starts
-      offline ??= this.#hasOfflineShareCoordinator(signal)
+      offline ??= hasOfflineShareCoordinator(this.#metadata, signal)
       const cause = `partitions of ${SHARE_STATE_TOPIC} have no leader at the source`
       if (await offline) throw new SourceError('retriable', `share group ${groupId} cannot be read, because ${cause}`)
       unknown.set(groupId, unset)
       return starts
     }
     return { ...(await this.#read(read, groupIds, signal)), unknown }
-  }
-
-  /** False if the link may not describe the topic. It then notices an outage only for the offsets that it has synced. */
-  async #hasOfflineShareCoordinator(signal: AbortSignal): Promise<boolean> {
-    const { topics, brokers } = await this.#pool.metadata([SHARE_STATE_TOPIC], { signal })
-    const found = topics.get(SHARE_STATE_TOPIC)
-    return (
-      found?.kind === 'present' && found.topic.partitions.some(({ leader }) => !brokers.some(({ id }) => id === leader))
-    )
   }
 
   async #read(read: ReadOffsets, groupIds: readonly string[], signal: AbortSignal): Promise<SourceGroupOffsets> {

@@ -72,6 +72,8 @@ export type DestinationGroup =
       readonly kind: 'offsets'
       /** None for a group that does not exist. */
       readonly offsets: readonly GroupOffset[]
+      /** Share partitions without a start offset. As at the source, their share coordinator may have failed. */
+      readonly unknown?: readonly Pick<GroupOffset, 'topic' | 'partition'>[]
       readonly hasMembers: boolean
       /** Absent if the group has none, or they are unknown. */
       readonly members?: readonly GroupMember[]
@@ -107,6 +109,7 @@ export interface SourceGroups {
 
 /** The groups of one kind in this cluster. */
 export interface DestinationGroups {
+  /** Rejects if the list may be incomplete. */
   groupIds(): Promise<readonly string[]>
   /** The result is `retriable` while the group's coordinator is unavailable. */
   offsets(groupId: string): Promise<DestinationGroup>

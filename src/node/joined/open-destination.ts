@@ -8,7 +8,7 @@ import { brokersOffsetRetention } from '../../adapters/destination/groups/offset
 import { EpochBump } from '../../adapters/destination/joined/epoch-bump.ts'
 import { JoinedDestination } from '../../adapters/destination/joined/joined-destination.ts'
 import { JoinedFence, type JoinedFenceOptions } from '../../adapters/destination/joined/joined-fence.ts'
-import { joinedView } from '../../adapters/destination/joined/joined-view.ts'
+import { joinedCoordinatorMetadata, joinedView } from '../../adapters/destination/joined/joined-view.ts'
 import { MirrorReclaim, type MirrorReclaimOptions } from '../../adapters/destination/joined/mirror-reclaim.ts'
 import { mirroredProducerIds } from '../../adapters/destination/joined/mirrored-producer-ids.ts'
 import type { NodeLogs } from '../../adapters/destination/joined/other-node-log.ts'
@@ -94,6 +94,7 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
     barrier,
     groups: new GroupRequests({
       cluster: joinedView(image),
+      metadata: joinedCoordinatorMetadata(image),
       brokers: connections,
       mayWrite: parts.coordinates,
       clock,

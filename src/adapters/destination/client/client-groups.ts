@@ -6,7 +6,10 @@ import type { Random } from '../../../core/async/random.ts'
 import type { ConfigAlteration } from '../../../kafka/client/config-requests.ts'
 import { alterConfigs } from '../../../kafka/client/config-requests.ts'
 import { describeGroupConfigs } from '../../../kafka/client/group-config-requests.ts'
+import { GroupLister, type GroupListerParts } from '../../../kafka/client/group-listing.ts'
+import { findCoordinators } from '../../../kafka/client/group-requests.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
+import { mergingNames } from '../../../kafka/client/shared-requests.ts'
 import { type DestinationAdapter, type DestinationGroups, NotLinkCoordinator } from '../../../link/ports/index.ts'
 import { batched } from '../controller-batches.ts'
 import { configRefusal } from '../group-commit.ts'
@@ -35,7 +38,13 @@ type ClientGroups = Pick<
 export function clientGroups({ client, commits, ...options }: ClientGroupsOptions): ClientGroups {
   const cluster = { kafkaBrokers: () => client.pool.brokers }
   const brokers = { ...client.connections, open: (brokerId: number) => client.pool.connectTo(brokerId) }
-  const requests = new GroupRequests({ ...options, track: commits.track, cluster, brokers })
+  const metadata: GroupListerParts['metadata'] = mergingNames(names => client.pool.metadata(names))
+  const requests = new GroupRequests({ ...options, track: commits.track, cluster, metadata, brokers })
+  const find = (ids: readonly string[]) => client.pool.sendToAny(to => findCoordinators(to, ids))
+  const probe = { findCoordinators: find, clock: options.clock }
+  const lister = new GroupLister({ cluster: 'destination', metadata, probe, connections: brokers })
+  // The nodes' own groups have this prefix.
+  lister.describableGroup = '__lockstep'
   const retentionMs = brokersOffsetRetention({ cluster, brokers, clock: options.clock })
   const alterGroup = batched<ConfigAlteration, ApiError & { readonly name: string }>(
     alterations =>
@@ -49,14 +58,14 @@ export function clientGroups({ client, commits, ...options }: ClientGroupsOption
     groupConfigs: groupIds => client.pool.sendToAny(connection => describeGroupConfigs(connection, groupIds)),
     alterGroupConfigs: async (name, changes) => configRefusal(name, await alterGroup({ name, changes })),
     groups: {
-      groupIds: () => listGroupIds({ cluster, kind: 'committing' }, brokers),
+      groupIds: () => listGroupIds(lister, 'committing'),
       offsets: groupId => requests.read(groupId),
       get retentionMs() {
         return retentionMs()
       },
     },
     shareGroups: {
-      groupIds: () => listGroupIds({ cluster, kind: 'share' }, brokers),
+      groupIds: () => listGroupIds(lister, 'share'),
       offsets: groupId => requests.readShareStarts(groupId),
     },
     missingOnGroups: groupIds => requests.missingPermissions(groupIds),

@@ -16,7 +16,7 @@ import type { FindCoordinatorRequest } from '../../../kafka/protocol/messages/10
 import type { DescribeGroupsRequest } from '../../../kafka/protocol/messages/15-describe-groups.ts'
 import type { ConsumerGroupDescribeRequest } from '../../../kafka/protocol/messages/69-consumer-group-describe.ts'
 import { FakeBrokers } from '../joined/fakes/fake-brokers.ts'
-import { joinedView } from '../joined/joined-view.ts'
+import { joinedCoordinatorMetadata, joinedView } from '../joined/joined-view.ts'
 import { GroupRequests } from './group-requests.ts'
 
 interface Members {
@@ -75,7 +75,8 @@ const describing = (members: Members) => ({
 function fixture() {
   const clock = new ManualClock()
   const brokers = new FakeBrokers()
-  const image = () => joinedImage({ brokers: [javaBroker(1), javaBroker(2), lockstepBroker(1001)] })
+  const topics = { __share_group_state: [[1], [2]] }
+  const image = () => joinedImage({ brokers: [javaBroker(1), javaBroker(2), lockstepBroker(1001)], topics })
   const coordinator = new Map<string, number>()
   const denied = new Map<string, number>()
   const members = { classic: new Set<string>(), consumer: new Set<string>() }
@@ -126,7 +127,8 @@ function fixture() {
     commits,
     refusal,
     may,
-    groups: new GroupRequests(parts),
+    topics,
+    groups: new GroupRequests({ ...parts, metadata: joinedCoordinatorMetadata(image) }),
     responsesOf,
   }
 }
@@ -196,6 +198,30 @@ test('share groups share their reads, and each has its own result', async () => 
   )
   strictEqual(brokers.requested.length, 3)
   deepStrictEqual(await groups.setShareStarts('read', [offset]), { kind: 'in-use' })
+})
+
+test('the start offset -1 is unknown, and a failed read while a share coordinator is offline', async () => {
+  const { groups, coordinator, brokers, responsesOf, topics } = fixture()
+  const partitions = [5n, -1n].map((startOffset, partitionIndex) => {
+    return { partitionIndex, startOffset, leaderEpoch: 0, errorCode: 0 }
+  })
+  brokers.responses.set(1, {
+    ...responsesOf(1),
+    DescribeShareGroupOffsetsRequest: () => ({
+      groups: [{ groupId: 'jobs', errorCode: 0, topics: [{ topicName: 'orders', topicId: ZERO_UUID, partitions }] }],
+    }),
+  })
+  coordinator.set('jobs', 1)
+  const unknown = [{ topic: 'orders', partition: 1 }]
+  deepStrictEqual(await groups.readShareStarts('jobs'), {
+    kind: 'offsets',
+    offsets: [offset],
+    unknown,
+    hasMembers: false,
+  })
+  topics.__share_group_state.push([3])
+  const message = 'partitions of __share_group_state have no leader at the destination'
+  deepStrictEqual(await groups.readShareStarts('jobs'), { kind: 'retriable', message })
 })
 
 test('offsets are committed as by nobody, without an epoch, and refusals are told by their kind', async () => {

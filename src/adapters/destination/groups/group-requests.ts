@@ -2,6 +2,7 @@
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { sleep } from '../../../core/async/clock.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { GroupMember, GroupMembership } from '../../../core/vocabulary/group-members.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { ConnectionLanes, type ConnectionOpener } from '../../../kafka/client/connection-lanes.ts'
@@ -12,6 +13,11 @@ import {
   deniesCommits,
   removeMembers,
 } from '../../../kafka/client/group-changes.ts'
+import {
+  type GroupListerParts,
+  hasOfflineShareCoordinator,
+  SHARE_STATE_TOPIC,
+} from '../../../kafka/client/group-listing.ts'
 import { groupMembers } from '../../../kafka/client/group-members.ts'
 import {
   describeShareGroupOffsets,
@@ -32,6 +38,7 @@ import { GroupCoordinators, type GroupCoordinatorsOptions, isCoordinatorError } 
 
 interface GroupRequestsOptions extends GroupCoordinatorsOptions {
   readonly brokers: Connections & ConnectionOpener
+  readonly metadata: GroupListerParts['metadata']
   /** Checked right before every write, because a deposed link coordinator must not write. */
   readonly mayWrite: () => boolean
   /** Runs each write. */
@@ -77,7 +84,14 @@ export class GroupRequests {
     if (result === ErrorCode.GROUP_ID_NOT_FOUND) return groupOf([], { hasMembers: false, members: [] })
     if (typeof result === 'number') return unreadable(result, { groupId })
     const failed = result[0].find(({ errorCode }) => errorCode !== ErrorCode.NONE)
-    return failed ? unreadable(failed.errorCode, { groupId, topic: failed.topic }) : groupOf(...result)
+    if (failed) return unreadable(failed.errorCode, { groupId, topic: failed.topic })
+    const unknown = result[0].flatMap(({ topic, partition, offset }) => (offset < 0 ? { topic, partition } : []))
+    if (unknown.length === 0) return groupOf(...result)
+    const message = await hasOfflineShareCoordinator(this.#options.metadata).then(
+      isOffline => isOffline && `partitions of ${SHARE_STATE_TOPIC} have no leader at the destination`,
+      messageOf,
+    )
+    return message === false ? { ...groupOf(...result), unknown } : { kind: 'retriable', message }
   }
 
   async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<GroupCommit> {
@@ -154,7 +168,7 @@ function unreadable(errorCode: number, of: { groupId: string; topic?: string }):
 const groupOf = (
   offsets: readonly PartitionOffset[],
   { members, ...membership }: GroupMembership,
-): DestinationGroup => ({
+): Extract<DestinationGroup, { kind: 'offsets' }> => ({
   kind: 'offsets',
   offsets: offsets
     .filter(hasOffset)

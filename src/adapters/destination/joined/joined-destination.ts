@@ -26,6 +26,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { GroupMember } from '../../../core/vocabulary/group-members.ts'
 import { type Condition, condition } from '../../../core/vocabulary/health-reasons.ts'
 import type { BrokerClient } from '../../../kafka/client/broker-client.ts'
+import { GroupLister } from '../../../kafka/client/group-listing.ts'
 import { OPERATIONS_OMITTED, requestMetadata } from '../../../kafka/client/metadata-request.ts'
 import type { Connections } from '../../../kafka/client/shared-requests.ts'
 import { asValidation, outlastThrottle } from '../../../kafka/network/mutation-quota.ts'
@@ -54,7 +55,7 @@ import { smallValidations } from '../small-validations.ts'
 import { isTakenAway } from './hand-over-plan.ts'
 import type { JoinedFence } from './joined-fence.ts'
 import { type JoinedReplication, joinedReplication } from './joined-replication.ts'
-import { joinedView } from './joined-view.ts'
+import { joinedCoordinatorMetadata, joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
 import { hasOlderReplica, type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
@@ -278,7 +279,8 @@ export class JoinedDestination extends ClusterDestination implements Destination
 
   #groupsOf(kind: ListedKind): Promise<readonly string[]> {
     const { controller, brokers } = this.#options
-    return listGroupIds({ cluster: joinedView(() => controller.image), kind }, brokers)
+    const metadata = joinedCoordinatorMetadata(() => controller.image)
+    return listGroupIds(new GroupLister({ cluster: 'destination', metadata, connections: brokers }), kind)
   }
 
   missingPermissions({ groupIds }: { readonly groupIds: readonly string[] }): Promise<string[]> {

@@ -8,6 +8,7 @@ import {
   restUrlOf,
 } from '../../../broker/metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../../broker/metadata/metadata-image.ts'
+import type { CoordinatorMetadata } from '../../../kafka/client/group-listing.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import { stateTopicName } from '../state-topic.ts'
 
@@ -28,3 +29,16 @@ export const joinedView = (image: () => MetadataImage): ClusterView => ({
     return [...leaders].filter(id => isLockstepNode(image(), id))
   },
 })
+
+/** Unlike a Metadata request, the image needs no permission on the coordinators' topics. */
+export const joinedCoordinatorMetadata =
+  (image: () => MetadataImage) =>
+  async (names: readonly string[]): Promise<CoordinatorMetadata> => ({
+    brokers: joinedView(image).kafkaBrokers(),
+    topics: new Map(
+      names.map(name => {
+        const topic = topicByName(image(), name)
+        return [name, topic ? { kind: 'present', topic } : { kind: 'missing' }]
+      }),
+    ),
+  })

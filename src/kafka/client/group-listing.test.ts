@@ -3,11 +3,12 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ManualClock } from '../../core/fakes/manual-clock.ts'
-import type { TopicResult } from '../../kafka/client/metadata-request.ts'
-import type { Connections } from '../../kafka/client/shared-requests.ts'
-import { ErrorCode } from '../../kafka/protocol/errors.ts'
-import { SourceError, type SourceTopic } from '../../link/ports/index.ts'
+import type { SourceTopic } from '../../core/vocabulary/cluster-metadata.ts'
+import { SourceError } from '../../core/vocabulary/source-error.ts'
+import { ErrorCode } from '../protocol/errors.ts'
 import { GroupLister } from './group-listing.ts'
+import type { TopicResult } from './metadata-request.ts'
+import type { Connections } from './shared-requests.ts'
 
 const javaHash = (text: string): number =>
   [...text].reduce((hash, char) => (Math.imul(hash, 31) + char.charCodeAt(0)) | 0, 0)
@@ -26,7 +27,7 @@ function sourceWith(topic: 'present' | 'missing' | 'unauthorized') {
     return state.offline.has(Math.abs(javaHash(id)) % 50) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NONE
   }
   const lister = new GroupLister({
-    clock,
+    cluster: 'source',
     connections: { to } as unknown as Connections,
     metadata: async () => {
       const partitions = Array.from({ length: 50 }, (_, index) => ({ leader: state.offline.has(index) ? -1 : 1 }))
@@ -35,9 +36,12 @@ function sourceWith(topic: 'present' | 'missing' | 'unauthorized') {
       const brokers = [1, 2].map(id => ({ id, host: 'broker', port: id, rack: null }))
       return { clusterId: 'source', brokers, topics: new Map([['__consumer_offsets', result]]) }
     },
-    findCoordinators: async ids => {
-      state.probes++
-      return new Map(ids.map(id => [id, { errorCode: errorFor(id), nodeId: 1 }]))
+    probe: {
+      clock,
+      findCoordinators: async ids => {
+        state.probes++
+        return new Map(ids.map(id => [id, { errorCode: errorFor(id), nodeId: 1 }]))
+      },
     },
   })
   return { lister, state, clock }
