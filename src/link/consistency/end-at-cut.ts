@@ -36,7 +36,7 @@ export type EndingParts = Omit<DecisionParts, 'runtime'> &
 const PARALLEL_EXPORTS = 8
 
 /** The cut at which this stopping mirror ends. */
-function cutOfStop({ desired }: EndingParts, record: MirrorRecord): CutRecord | undefined {
+export function cutOfStop({ desired }: Pick<EndingParts, 'desired'>, record: MirrorRecord): CutRecord | undefined {
   const cut = cutOfMirror(desired, record)
   return cut?.phase === 'ended' && record.stopping?.action === 'failover' ? cut : undefined
 }

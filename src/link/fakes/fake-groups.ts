@@ -17,12 +17,20 @@ import {
 /** By group: offsets by topic/partition, and whether members hold the group. Only listed members can be removed. */
 export type FakeGroups = Map<
   string,
-  { offsets: Map<string, GroupOffset>; hasMembers: boolean; members?: readonly GroupMember[] }
+  {
+    offsets: Map<string, GroupOffset>
+    hasMembers: boolean
+    members?: readonly GroupMember[]
+    /** A read fails, or reports the offsets as unknown, as Kafka does for a share group. */
+    outage?: 'error' | 'unknown' | undefined
+  }
 >
 
 function readOffsets(groups: FakeGroups, groupId: string): DestinationGroup {
   const group = groups.get(groupId)
-  const { hasMembers = false, members } = group ?? {}
+  const { hasMembers = false, members, outage } = group ?? {}
+  if (outage === 'error') return { kind: 'retriable', message: 'COORDINATOR_NOT_AVAILABLE' }
+  if (outage) return { kind: 'offsets', offsets: [], unknown: [...(group?.offsets.values() ?? [])], hasMembers }
   return {
     kind: 'offsets',
     offsets: [...(group?.offsets.values() ?? [])],

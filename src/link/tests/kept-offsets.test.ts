@@ -1,6 +1,6 @@
 /** The groups that a link does not sync keep their offsets through a recopy, and skip no record of the new copy. */
 
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
@@ -142,4 +142,34 @@ test('a truncation lowers a running group once its members have left, also after
   commit(groups, 'billing', [6, 4])
   await fixture.pass(3000)
   deepEqual([offsetsOf(groups, 'billing'), keptGroups(fixture)], [[3, 4], []])
+})
+
+async function truncatingWithoutBilling(t: TestContext) {
+  const fixture = await withGroups(t)
+  const { east } = fixture
+  east.cluster.canTruncate = true
+  await east.start()
+  const billing = east.cluster.groups.get('billing')
+  ok(billing)
+  billing.outage = 'error'
+  await restore(fixture)
+  await fixture.pass(60_000, 1000)
+  return { fixture, east, billing }
+}
+
+test('a truncated topic is not mirrored until every group has been read and lowered', async t => {
+  const { fixture, east, billing } = await truncatingWithoutBilling(t)
+  const { status, reason } = east.engine.describeMirror('twin', 'orders')
+  match(`${status} ${reason}`, /^PENDING_RESTORE .*billing \(COORDINATOR_NOT_AVAILABLE\)/)
+  billing.outage = undefined
+  await fixture.pass(60_000, 1000)
+  deepEqual([east.status('orders'), offsetsOf(east.cluster.groups, 'billing')], ['ACTIVE', [3, 4]])
+})
+
+test('a failover ends a truncation that waits for a group', async t => {
+  const { fixture, east } = await truncatingWithoutBilling(t)
+  const failover = runAction(east, 'failover')
+  await fixture.pass(15_000, 1000)
+  await failover
+  equal(east.isWritable('orders'), true)
 })

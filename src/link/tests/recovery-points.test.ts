@@ -217,7 +217,7 @@ test('a clean election in an idle topic holds no recovery point back, even after
   deepEqual(fixture.engine.describeLink('west').recoveryPoint?.heldBackBy, [])
   const request = { selection: { names: ['invoices'] }, validateOnly: false }
   await fixture.engine.alterMirrors('west', 'failover', request)
-  commitAtSource(fixture, 'billing', { 'orders/1': fixture.write('orders', 5) })
+  commitAtSource(fixture, 'billing', { 'orders/0': 1007, 'orders/1': fixture.write('orders', 5) })
   await fixture.pass(65)
   deepEqual([textsOf((await fixture.failOver({}, ['orders'])).warnings), fixture.offsetOf()], [[], 105])
 })
@@ -461,7 +461,37 @@ test('a failover finishes although a group cannot be rewound, and names it', asy
   await fixture.pass(10, 1)
   match(warnings(await result), /offsets could not be lowered: billing \(no coordinator\)/)
   equal(fixture.engine.describeMirror('west', 'orders').status, 'STOPPED')
+  fixture.process.failNext('commit group offsets', undefined)
+  await fixture.pass(2, 1)
+  equal(fixture.offsetOf(), 100)
 })
+
+// Kafka reports the start offset -1 without an error while a share coordinator is down.
+for (const outage of ['error', 'unknown'] as const)
+  test(`a share group whose read is ${outage} in a failover is rewound when its coordinator returns`, async t => {
+    const fixture = await RecoveryFixture.start()
+    t.after(() => fixture.engine.stop())
+    const acknowledge = (offset: number) => fixture.source.shareGroups?.set('jobs', new Map([['orders/1', offset]]))
+    acknowledge(100)
+    await fixture.pass(65)
+    fixture.source.stalled.add('invoices')
+    fixture.work(300)
+    acknowledge(400)
+    await fixture.pass(65)
+    fixture.loseSource()
+    const jobs = fixture.cluster.shareGroups.get('jobs')
+    ok(jobs)
+    jobs.outage = outage
+    const result = fixture.failOver()
+    await fixture.pass(20, 1)
+    match(warnings(await result), /offsets could not be lowered: jobs /)
+    await fixture.start()
+    await fixture.pass(5, 1)
+    equal(jobs.offsets.get('orders/1')?.offset, 400)
+    jobs.outage = undefined
+    await fixture.pass(2, 1)
+    equal(jobs.offsets.get('orders/1')?.offset, 100)
+  })
 
 test('a mirror that is newer than the recovery point is named', async () => {
   const fixture = await lagging()

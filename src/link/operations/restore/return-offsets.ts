@@ -1,5 +1,5 @@
 /**
- * Commits the group offsets that a restore has kept. A failover can interrupt a new copy, so a group waits at the start
+ * Commits the group offsets that a restore or a stop has kept. A failover can interrupt a new copy, so a group waits at the start
  * of a partition until the mirror has reached its offset. The reconciler repeats every step.
  */
 
@@ -89,7 +89,7 @@ async function returnToGroup(
   return outcome === 'other-type' || (outcome === 'in-use' && isStopped)
 }
 
-/** Lowers the commits that have not changed since the truncation. Resolves to false while the group has members. */
+/** Lowers the commits that have not changed since the truncation or the stop. Resolves to false while the group has members. */
 async function lowerGroup(context: Context, kept: KeptOffsetsRecord): Promise<boolean> {
   const present = await presentOffsets(context, kept)
   const writes = kept.offsets.flatMap(({ committedOffset, ...lowered }) =>
@@ -101,8 +101,11 @@ async function lowerGroup(context: Context, kept: KeptOffsetsRecord): Promise<bo
 /** By partition. */
 async function presentOffsets({ destination }: Context, kept: KeptOffsetsRecord): Promise<Map<number, number>> {
   const { topic, group } = kept
+  const partitions = new Set(kept.offsets.map(({ partition }) => partition))
   const found = await kindOf(kept).here(destination, group)
   if (found.kind !== 'offsets') throw new Error(`the offsets of group ${group} cannot be read: ${found.message}`)
+  if (kept.isTruncated && found.unknown?.some(one => one.topic === topic && partitions.has(one.partition)))
+    throw new Error(`the share coordinator of group ${group} reports no start offset`)
   return new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
 }
 
@@ -110,7 +113,8 @@ async function commit({ admin, logger }: Context, kept: KeptOffsetsRecord, write
   const { topic, group } = kept
   const result = await kindOf(kept).write(admin(), group, writes)
   if (result.kind === 'failed') throw new Error(`the offsets of group ${group} cannot be committed: ${result.message}`)
-  if (result.kind === 'committed') logger.info('committed the offsets that a restore has kept', { topic, group })
+  if (result.kind === 'committed')
+    logger.info('committed the offsets that a restore or a stop has kept', { topic, group })
   return result.kind
 }
 

@@ -9,12 +9,13 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
+import { cutOfStop } from '../../consistency/end-at-cut.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { rewindTarget } from '../../state/earlier-commits.ts'
 import type { WrittenOffset } from '../../state/records/group-offsets-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
+import { groupOffsetsStateRecord, keptOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import { commitOverMembers, hasLastingMembers } from '../../tasks/groups/commit-over-members.ts'
 import { consumerGroupKind, type GroupKind, groupKinds, kindOf } from '../../tasks/groups/group-kinds.ts'
 import type { GroupOffsetStatus, GroupSyncStates } from '../../tasks/groups/group-sync-states.ts'
@@ -37,7 +38,7 @@ interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic' | 't
 
 /**
  * Writes each synced group once for all these mirrors of one link, and resolves to each mirror's warnings. A mirror
- * waits only for its own groups. A group that keeps failing does not block the stop.
+ * waits only for its own groups. A group that keeps failing does not block the stop, and the reconciler lowers it later.
  */
 export async function clampGroupOffsets(
   context: ClampContext,
@@ -62,7 +63,8 @@ export async function clampGroupOffsets(
   const isUncommitted = (group: string, own: WrittenOffset): boolean =>
     limits.isFailover(own) && own.previousOffset < 0 && groupStates.of(group, placeText(own))?.state === 'IN_USE'
   /** Resolves to the group and its error, if it fails. */
-  const clamp = async (group: string, topics: readonly string[]): Promise<string[]> => {
+  const clamp = async (group: string, beyond: readonly WrittenOffset[]): Promise<string[]> => {
+    const topics = topicsOf(beyond)
     try {
       const partitions = await retryUntil(deadline, () =>
         groupStates.turns.run(group, () =>
@@ -74,6 +76,7 @@ export async function clampGroupOffsets(
     } catch (error) {
       const reason = messageOf(error)
       logger.warn('group offsets could not be lowered for a stopped mirror', { group, topics, reason })
+      await lowerLater(context, limits, { linkId, group, beyond })
       return [`${group} (${reason})`]
     }
   }
@@ -83,18 +86,42 @@ export async function clampGroupOffsets(
       .groupOffsets(linkId, group)
       .filter(own => Math.max(own.offset, own.previousOffset) > limits.of(own).offset || isUncommitted(group, own))
     if (beyond.length === 0) continue
-    const topics = [...new Set(beyond.map(({ topic }) => topic))]
-    const clamped = clamp(group, topics)
-    for (const topic of topics) clamps.get(topic)?.push(clamped)
+    const clamped = clamp(group, beyond)
+    for (const topic of topicsOf(beyond)) clamps.get(topic)?.push(clamped)
   }
   return mirrors.map(async ({ mirrorTopic }) => {
     const failed = (await Promise.all(clamps.get(mirrorTopic) ?? [])).flat().sort()
     if (failed.length === 0) return []
     return [
       `these groups may skip records, because their offsets could not be lowered: ${listed(failed)}. ` +
-        'Reset them with kafka-consumer-groups before you start them',
+        'The nodes keep trying. Check their offsets before you start them',
     ]
   })
+}
+
+const topicsOf = (offsets: readonly WrittenOffset[]): string[] => [...new Set(offsets.map(({ topic }) => topic))]
+
+/** Stores the limits for `returnOffsets`, which leaves a commit alone once a client has changed it. */
+async function lowerLater(
+  context: ClampContext,
+  limits: OffsetLimits,
+  { linkId, group, beyond }: Pick<Rewrite, 'linkId' | 'group'> & { readonly beyond: readonly WrittenOffset[] },
+): Promise<void> {
+  const records = await mapAll([...Map.groupBy(beyond, ({ topic }) => topic)], async ([topic, written]) => {
+    const mirror = context.desired.mirror(linkId, topic)
+    // A cut sets its groups itself, and a later rewind would repeat their output.
+    if (!mirror || cutOfStop(context, mirror)) return []
+    const offsets = await mapAll(written, async own => {
+      const limit = await limits.inLog(own)
+      const commits = new Set([own.offset, own.previousOffset].filter(offset => offset > limit.offset))
+      return [...commits].map(committedOffset => ({ ...limit, committedOffset }))
+    })
+    const { topicId, sourceTopicId } = mirror
+    const isShare = written.some(({ source }) => source?.isShare)
+    const of = { linkId, topic, group, isShare, topicId, sourceTopicId }
+    return [keptOffsetsStateRecord({ ...of, isTruncated: true, offsets: offsets.flat() })]
+  })
+  await context.linkChanges.append(linkId, records.flat())
 }
 
 /** The highest offset that a group may keep in each partition. */
@@ -182,9 +209,13 @@ async function rewriteOfKind(
   // An optional change is not worth a rebalance.
   const removesMembers = kind === consumerGroupKind && optionalMs === undefined
   if (removesMembers ? hasLastingMembers(found) : found.hasMembers) return 0
+  const unknown = new Set(found.unknown?.map(placeText))
   const present = new Map(found.offsets.map(here => [placeText(here), here]))
   const targets = await mapAll(written, async (own): Promise<GroupOffset[]> => {
     const here = present.get(placeText(own))
+    const highest = { ...own, offset: Math.max(own.offset, own.previousOffset), metadata: '' }
+    if (unknown.has(placeText(own)) && (await targetOf(own, highest)))
+      throw new Error('its share coordinator reports no start offset')
     const isOwn = here
       ? here.offset === own.offset || here.offset === own.previousOffset
       : found.hasMembers && own.source

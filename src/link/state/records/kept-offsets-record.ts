@@ -1,6 +1,7 @@
 /**
  * One group's offsets in a topic that a recopy replaces. Kafka deletes them with the topic, so they are durable before
- * the deletion, and until the new mirror has them. A truncation stores those that it could not lower at once.
+ * the deletion, and until the new mirror has them. A truncation or a stop stores those that it could not lower at
+ * once.
  */
 
 import type { Uuid } from '../../../core/uuid.ts'
@@ -24,6 +25,7 @@ export interface KeptOffsetsRecord {
   readonly isShare: boolean
   /** Of the topic that is replaced or truncated. */
   readonly topicId: Uuid
+  /** The topic stays, and only the commits that are still at `committedOffset` are lowered. */
   readonly isTruncated: boolean
   /** The offsets are valid only in a mirror of this topic. */
   readonly sourceTopicId: Uuid

@@ -6,6 +6,7 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { retryUntil } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
@@ -32,6 +33,8 @@ const retryDeadlineMs = 10_000
 /**
  * Reads and commits each group once for all these topics of one link. Returns, for each topic, a suffix for its state
  * reason that names the groups whose offsets could not be reset, such as groups with members. It can be repeated.
+ * After a truncation, it rejects while a coordinator is unavailable. Such a group may lie beyond the log end, and would
+ * skip the records that the mirror appends below its offset.
  */
 export async function settleGroups(context: SettledParts, records: readonly MirrorRecord[]): Promise<string[]> {
   const { destination, incidents, logger, clock } = context
@@ -39,6 +42,8 @@ export async function settleGroups(context: SettledParts, records: readonly Mirr
   const mirrors = new Map(records.map(record => [record.mirrorTopic, record]))
   const unsettled = new Map(records.map(({ mirrorTopic }): [string, string[]] => [mirrorTopic, []]))
   const unread: string[] = []
+  const awaited: string[] = []
+  const isTruncated = records.some(({ restore }) => restore?.truncations.some(({ messages }) => messages > 0))
   const runtime = records[0] && context.runtime(records[0].linkId)
   const [configs, sides] = [runtime?.configs, runtime?.sides()]
   const isSynced = configs?.must('consumer.offset.sync.enable') ? syncedGroups(configs) : () => false
@@ -49,10 +54,12 @@ export async function settleGroups(context: SettledParts, records: readonly Mirr
       const error = await retryUntil(deadline, () => settleGroup(context, mirrors, attempt)).catch(messageOf)
       if (error === undefined) return
       const { topics } = attempt
+      if (isTruncated && !topics && !attempt.isDenied) return void awaited.push(`${group} (${error})`)
       logger.warn('group offsets may be beyond the end of a restored topic', { group, topics, error })
       incidents.count('group_beyond_end')
       for (const list of topics?.map(topic => unsettled.get(topic)) ?? [unread]) list?.push(`${group} (${error})`)
     })
+  if (awaited.length > 0) throw new Error(`waiting to read the offsets of these groups: ${listed(awaited.sort())}`)
   unread.sort()
   return records.map(({ mirrorTopic }) => summaryOf(unread.concat(unsettled.get(mirrorTopic)?.sort() ?? [])))
 }
@@ -74,6 +81,8 @@ interface Attempt {
   readonly isAtPeer: boolean
   /** The topics that a failure affects. Undefined until the group has been read. */
   topics: readonly string[] | undefined
+  /** The nodes may not read the group, so waiting is pointless. */
+  isDenied?: boolean | undefined
 }
 
 /** Resolves to a permanent problem, if there is one. Rejects with a transient one. */
@@ -84,6 +93,7 @@ async function settleGroup(
 ): Promise<string | undefined> {
   const { group, kind, isSynced } = attempt
   const found = await kind.here(destination, group)
+  attempt.isDenied = found.kind !== 'offsets' && found.isDenied
   if (found.kind !== 'offsets') throw new Error(found.message)
   const resets = [...Map.groupBy(found.offsets, ({ topic }) => topic)].flatMap(([topic, offsets]) => {
     const record = mirrors.get(topic)
