@@ -1,4 +1,7 @@
-/** What a real Kafka source reports of its share groups while they are drained, and while their coordinator is down. */
+/**
+ * What a real Kafka source reports of its share groups while they are drained, and while their coordinator is down.
+ * LOCKSTEP_MODE selects the destination, which is standalone by default.
+ */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
@@ -8,10 +11,11 @@ import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { fromEarliest } from '../../support/scenarios/from-earliest.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
-import { type Site, startSite } from '../../support/scenarios/site.ts'
+import { MODES, type Site, startSite } from '../../support/scenarios/site.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
+const mode = MODES.find(each => each === process.env['LOCKSTEP_MODE']) ?? 'standalone'
 const WAIT = { timeoutMs: 120_000 }
 const SYNCING = {
   'consumer.offset.sync.enable': 'true',
@@ -29,7 +33,7 @@ before(async () => {
   if (skip !== false) return
   const driver = await opened.add(JavaDriver.start({ version: '4.3.1' }))
   cluster = await opened.add(KafkaCluster.start({ version: '4.3.1', brokers: { combined: 1, more: 1 } }))
-  site = await startSite(opened, driver, { mode: 'standalone' })
+  site = await startSite(opened, driver, { mode })
   const { address: bootstrap, dataDirectory } = cluster.node(1)
   there = new TopicSide(driver, { bootstrap, dataDirectory })
   // Broker 2 is only the share coordinator.

@@ -214,6 +214,8 @@ export const VARIANTS: Readonly<Record<string, Readonly<Record<string, string>>>
     LOCKSTEP_DESTINATION_SECURITY: 'SSL',
   },
   'sync/group-sync+kafka-3': FROM_KAFKA_3,
+  'sync/share-group-starts+client': { LOCKSTEP_MODE: 'client' },
+  'sync/share-group-starts+joined': { LOCKSTEP_MODE: 'joined' },
 }
 
 /** These start no Kafka cluster, so one of them may run beside two suites that do. */
