@@ -145,7 +145,8 @@ test('an exactly-once Streams application continues at 150 after a failover betw
     await eventually(async () => ok((await committedCounts(side)).get(word)?.includes(to)), { intervalMs: 500 })
   }
   for (const topic of ['lines', 'counts']) await source.createTopic(topic)
-  const application = await opened.add(startWordCount(source.bootstrap))
+  // A mirror keeps purged records for a group that it has not synced since, so its log start offset would differ.
+  const application = await opened.add(startWordCount(source.bootstrap, { 'repartition.purge.interval.ms': '3600000' }))
   await countTo(source, 'word', { from: 0, to: 50 })
   await mirror(topics)
   await syncUntil('word-count', 'SYNCED')
