@@ -2,7 +2,7 @@
  * A node that had joined the source reported 7 days for topics that its Kafka brokers keep for ever, and a promote
  * deleted them.
  */
-import { deepEqual, equal, rejects } from 'node:assert/strict'
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startBench } from './fakes/fetch-bench.ts'
 import { during, failure } from './fakes/responses.ts'
@@ -23,7 +23,7 @@ async function sourceWithNodes(t: TestContext, { joined }: { readonly joined: bo
   const source = open({ bootstrapServers: [`127.0.0.1:${kafka.brokers.get(2)?.server.port}`] })
   const retention = async () =>
     (await during(until, source.describeTopicConfigs(['orders']))).get('orders')?.get('retention.ms')?.value
-  return { kafka, retention }
+  return { kafka, retention, source, until }
 }
 
 test('the configs of a joined source always come from a Kafka broker', async t => {
@@ -37,6 +37,13 @@ test('the configs are unknown while only the nodes of a joined source respond', 
   const { kafka, retention } = await sourceWithNodes(t, { joined: true })
   await kafka.stopBroker(1)
   await rejects(retention(), failure('retriable', /only Lockstep nodes of the source cluster respond/))
+})
+
+test('a joined node is no replica of a source topic, but a broker that does not respond is', async t => {
+  const { source, until } = await sourceWithNodes(t, { joined: true })
+  const [topic] = await during(until, source.describeTopics(['orders']))
+  ok(topic)
+  equal(await during(until, source.replicationFactor({ ...topic, replicas: [2, 3, 1, 9] })), 2)
 })
 
 test('a standalone node is the authority for its own topics', async t => {

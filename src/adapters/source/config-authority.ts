@@ -1,9 +1,11 @@
 /**
  * Keeps a link from taking topic configs from a Lockstep node that has joined the source cluster. Such a node may
  * report its own defaults instead of those in the Kafka brokers' files, and a promote would then apply the wrong
- * retention.
+ * retention. Nor does such a node count as a replica.
  */
 
+import type { Clock } from '../../core/async/clock.ts'
+import { withDeadline } from '../../core/async/time-limit.ts'
 import {
   type DescribeOptions,
   describeConfigs,
@@ -17,6 +19,7 @@ import { DescribeConfigsApi } from '../../kafka/protocol/messages/32-describe-co
 import { DescribeDelegationTokenApi } from '../../kafka/protocol/messages/41-describe-delegation-token.ts'
 import { SourceError } from '../../link/ports/index.ts'
 
+const IDENTIFY_MS = 2000
 const DOCUMENTATION_VERSION = 3
 /** How every release of Lockstep documents `retention.ms`. Reading it needs no permission beyond those of a link. */
 const LOCKSTEP_DOCUMENTATION = 'Age above which segments are deleted'
@@ -44,6 +47,16 @@ export async function authoritativeConfigs(
     'the topic configs are unknown: only Lockstep nodes of the source cluster respond, ' +
       'and its Kafka brokers define the defaults',
   )
+}
+
+/** False if the broker does not respond, so that an outage never makes a topic look less durable. */
+export async function isKnownAsJoinedNode(
+  { pool, clock }: { readonly pool: BrokerPool; readonly clock: Clock },
+  brokerId: number,
+  topic: string,
+): Promise<boolean> {
+  const identify = async (signal: AbortSignal) => isJoinedNode(await pool.sharedTo(brokerId, signal), topic, signal)
+  return await withDeadline(clock, IDENTIFY_MS, identify).catch(() => false)
 }
 
 async function isJoinedNode(connection: BrokerConnection, topic: string, signal?: AbortSignal): Promise<boolean> {

@@ -41,6 +41,7 @@ import type {
   TransactionalWriters,
 } from '../../link/ports/index.ts'
 import { sourceAdmin } from './admin-requests.ts'
+import { isKnownAsJoinedNode } from './config-authority.ts'
 import { FetchThrottle } from './fetch/fetch-throttle.ts'
 import { KafkaSourceFetcher } from './fetch/source-fetcher.ts'
 import type { SentProduce } from './fetch/trailing-fetches.ts'
@@ -97,6 +98,8 @@ class KafkaSourceCluster implements SourceCluster {
   readonly #throttle: FetchThrottle
   readonly #silence: SilenceWatch
   readonly #clock: Clock
+  /** By broker id. The topics that are planned together share a request. */
+  readonly #identifying = new Map<number, Promise<boolean>>()
   #scanBytes = SCAN_BYTES_MIN
 
   constructor(settings: SourceConnectionSettings, options: ClusterOptions) {
@@ -146,6 +149,18 @@ class KafkaSourceCluster implements SourceCluster {
   async describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]> {
     if (names.length === 0) return []
     return await this.#client.describeTopics(names, signal)
+  }
+
+  async replicationFactor({ name, replicas = [] }: SourceTopic): Promise<number> {
+    if (replicas.length <= 1) return 1
+    const isNode = (id: number): Promise<boolean> =>
+      this.#identifying.getOrInsertComputed(id, () =>
+        isKnownAsJoinedNode({ pool: this.#pool, clock: this.#clock }, id, name).finally(() =>
+          this.#identifying.delete(id),
+        ),
+      )
+    const nodes = (await Promise.all(replicas.map(isNode))).filter(Boolean)
+    return Math.max(1, replicas.length - nodes.length)
   }
 
   describeTopicConfigs(

@@ -21,8 +21,8 @@ export interface SourceTopic {
   readonly topicId: Uuid
   readonly internal: boolean
   readonly partitions: readonly SourcePartition[]
-  /** The fewest replicas of a partition, because a reassignment adds some for a while. Absent if none are reported. */
-  readonly replicas?: number
+  /** Of the partition with the fewest, because a reassignment adds some for a while. Absent if none are reported. */
+  readonly replicas?: readonly number[]
   /** May the link's credentials read its records? Absent = the source did not tell. */
   readonly mayRead?: boolean
   /** The same for writing. */

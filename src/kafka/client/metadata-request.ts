@@ -103,14 +103,14 @@ function sourceTopic(topic: MetadataTopic): SourceTopic {
   const partitions: SourcePartition[] = topic.partitions
     .map(({ partitionIndex, leaderId, leaderEpoch }) => ({ partition: partitionIndex, leader: leaderId, leaderEpoch }))
     .sort((a, b) => a.partition - b.partition)
-  const counts = topic.partitions.map(({ replicaNodes }) => replicaNodes.length).filter(count => count > 0)
+  const placed = topic.partitions.map(({ replicaNodes }) => replicaNodes).filter(ids => ids.length > 0)
   const authorizedOperations = topic.topicAuthorizedOperations
   return {
     name: topic.name ?? '',
     topicId: topic.topicId as Uuid,
     internal: topic.isInternal,
     partitions,
-    ...(counts.length > 0 && { replicas: counts.reduce((fewest, count) => Math.min(fewest, count)) }),
+    ...(placed.length > 0 && { replicas: placed.reduce((fewest, ids) => (ids.length < fewest.length ? ids : fewest)) }),
     ...(authorizedOperations === OPERATIONS_OMITTED
       ? {}
       : { mayRead: (authorizedOperations & READ_BIT) !== 0, mayWrite: (authorizedOperations & WRITE_BIT) !== 0 }),

@@ -1,5 +1,6 @@
 /** Finds the mirrors that have fewer replicas than their source topics, or a lower `min.insync.replicas`. */
 
+import { mapAll } from '../../core/async/bounded-work.ts'
 import { listed } from '../../core/listed.ts'
 import { finding } from '../../core/vocabulary/findings.ts'
 import { VALIDATION_TOPIC } from '../../core/vocabulary/validation-topic.ts'
@@ -7,10 +8,10 @@ import type { Finding } from '../api/cutover-api.ts'
 import type { LinkConfigs } from '../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../ports/index.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
-import { type Durability, durabilityOf, MIN_ISR, sourceDurability, withDurability } from './durability.ts'
+import { type Durability, durabilityOf, MIN_ISR, withDurability } from './durability.ts'
 
 interface Parts {
-  readonly source: Pick<SourceCluster, 'describeTopics' | 'describeTopicConfigs'>
+  readonly source: Pick<SourceCluster, 'describeTopics' | 'describeTopicConfigs' | 'replicationFactor'>
   readonly destination: Destination
   readonly configs: LinkConfigs
   readonly signal: AbortSignal
@@ -48,7 +49,8 @@ async function shortfalls(
 ): Promise<Shortfall[]> {
   if (mirrors.length === 0) return []
   const described = await source.describeTopics([...new Set(mirrors.map(({ sourceTopic }) => sourceTopic))], signal)
-  const replicated = new Map(described.flatMap(topic => ((topic.replicas ?? 1) > 1 ? [[topic.name, topic]] : [])))
+  const factors = await mapAll(described, async topic => [topic.name, await source.replicationFactor(topic)] as const)
+  const replicated = new Map(factors.filter(([, factor]) => factor > 1))
   if (replicated.size === 0) return []
   const compared = mirrors.filter(({ sourceTopic }) => replicated.has(sourceTopic))
   const [configs] = await Promise.all([
@@ -58,10 +60,10 @@ async function shortfalls(
   ])
   return compared.flatMap(mirror => {
     const { topicId, sourceTopic, mirrorTopic } = mirror
-    const topic = replicated.get(sourceTopic)
+    const factor = replicated.get(sourceTopic)
     const replicas = destination.replicaRules ? destination.replicaRules.replicasOf(topicId) : 1
-    if (!topic || replicas === undefined) throw new Error(`the replicas of ${mirrorTopic} are unknown`)
-    const there = sourceDurability(topic, configs.get(sourceTopic))
+    if (!factor || replicas === undefined) throw new Error(`the replicas of ${mirrorTopic} are unknown`)
+    const there = durabilityOf(factor, configs.get(sourceTopic)?.get(MIN_ISR)?.value)
     const here = durabilityOf(replicas, destination.topicConfig(topicId, MIN_ISR)?.value)
     return here.replicas < there.replicas || here.minIsr < there.minIsr ? [{ mirror, there, here }] : []
   })

@@ -1,6 +1,6 @@
 /** How durable a topic is, and how near to that the local cluster can come. New mirrors and the comparison use it. */
 
-import type { Destination, ReplicatedTopic, SourceTopic, SourceTopicConfig } from '../ports/index.ts'
+import type { Destination, ReplicatedTopic } from '../ports/index.ts'
 
 export const MIN_ISR = 'min.insync.replicas'
 
@@ -17,11 +17,6 @@ export function durabilityOf(replicas: number, config: string | null | undefined
   const minIsr = Math.min(replicas, Number(config ?? 1))
   return { replicas, minIsr, hasSpare: minIsr < replicas }
 }
-
-export const sourceDurability = (
-  { replicas = 1 }: SourceTopic,
-  configs: ReadonlyMap<string, SourceTopicConfig> | undefined,
-): Durability => durabilityOf(replicas, configs?.get(MIN_ISR)?.value)
 
 /**
  * Raises the replication factor and `min.insync.replicas` of a new topic towards `wanted`, as far as the cluster accepts

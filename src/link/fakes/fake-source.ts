@@ -200,6 +200,7 @@ export class FakeSource implements SourceClusterFactory {
         return { clusterId: this.clusterId, brokers: [] }
       },
       ...fakeSurvey(this, settings.bootstrapServers),
+      replicationFactor: async ({ name }) => this.topics.get(name)?.replicas ?? 1,
       describeTopics: async (names, signal) => {
         if (this.metadataSilence) await abortable(this.metadataSilence, signal)
         this.refresh()
@@ -346,7 +347,7 @@ export class FakeSource implements SourceClusterFactory {
       if (!topic) return []
       const partitions = topic.partitions.map(({ leaderEpoch }, partition) => ({ partition, leader: 1, leaderEpoch }))
       const access = { mayWrite: !this.unwritable.has(name), ...(this.withoutRead.has(name) && { mayRead: false }) }
-      return [{ name, topicId: topic.topicId, internal: false, partitions, replicas: topic.replicas ?? 1, ...access }]
+      return [{ name, topicId: topic.topicId, internal: false, partitions, ...access }]
     })
   }
 

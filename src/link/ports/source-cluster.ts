@@ -56,6 +56,8 @@ export interface SourceCluster extends SourceGroups {
    * describe, without those that cannot be described now.
    */
   describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]>
+  /** The topic's replicas, without those on Lockstep nodes that have joined the source. Never rejects. */
+  replicationFactor(topic: SourceTopic): Promise<number>
   /** With `keys`, the source may omit all other configs. */
   describeTopicConfigs(
     names: readonly string[],

@@ -62,10 +62,10 @@ export async function createJournal(cluster: HostCluster): Promise<void> {
     const results = await cluster.send('any', to => createTopics(to, topics, { validateOnly: false }))
     return results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
   }
-  const replicas = Math.min(REPLICAS, await countKafkaBrokers({ client: cluster.kafka, clock: systemClock }))
+  const { running, replicasMax } = await countKafkaBrokers({ client: cluster.kafka, clock: systemClock })
   const attempts = [
-    ...(replicas === REPLICAS ? [() => create(replicas, ['min.insync.replicas', '2'])] : []),
-    ...(replicas > 1 ? [() => create(replicas)] : []),
+    ...(replicasMax >= REPLICAS && running > 1 ? [() => create(REPLICAS, ['min.insync.replicas', '2'])] : []),
+    ...[REPLICAS, 2].filter(replicas => replicas <= replicasMax).map(replicas => () => create(replicas)),
     () => create(-1),
   ]
   for (const attempt of attempts) {

@@ -84,6 +84,10 @@ class SimulatedSourceCluster implements SourceCluster {
     }
   }
 
+  async replicationFactor({ replicas }: SourceTopic): Promise<number> {
+    return replicas?.length ?? 1
+  }
+
   async describeTopics(names: readonly string[] | 'all', signal?: AbortSignal): Promise<SourceTopic[]> {
     const { topics, forbidden, describedMs, clock } = this.#parts.model
     await this.#query(signal)

@@ -14,15 +14,12 @@ export function clientReplicaRules(
   topics: Pick<TopicCache, 'byId'>,
 ): ReplicaRules {
   const { client } = environment
-  // Metadata omits stopped brokers, on which the controller still places replicas. Their count is therefore no limit,
-  // unless the cluster has joined nodes.
   const limits = new Batcher<void, number>(async calls => {
-    const listed = client.pool.brokers.length
-    const brokers = await countKafkaBrokers(environment)
-    return calls.map(() => (brokers < listed ? brokers : Number.POSITIVE_INFINITY))
+    const { replicasMax } = await countKafkaBrokers(environment)
+    return calls.map(() => replicasMax)
   })
   return {
-    replicasOf: topicId => topics.byId(topicId)?.replicas,
+    replicasOf: topicId => topics.byId(topicId)?.replicas?.length,
     validate: replicationVerdicts({
       validate: topicCreations(client, true),
       needsJoinedNodes: async factor => factor > (await limits.call()),

@@ -4,13 +4,19 @@ import { messageOf } from '../../../core/errors.ts'
 import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
-import { MIN_ISR, sourceDurability, withDurability } from '../../comparison/durability.ts'
+import { durabilityOf, MIN_ISR, withDurability } from '../../comparison/durability.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import type { Destination } from '../../ports/index.ts'
+import type { Destination, SourceCluster } from '../../ports/index.ts'
 import type { DiscoveredTopic } from '../../remote/topics/auto-creation.ts'
 import type { MirrorCreationRecord } from '../../state/records/mirror-creation-record.ts'
 
 export type PlannedReplication = Pick<MirrorCreationRecord, 'replicationFactor' | 'configs'>
+
+interface Subject {
+  readonly source: Pick<SourceCluster, 'replicationFactor'>
+  readonly configs: LinkConfigs
+  readonly mirrorTopic: string
+}
 
 /**
  * The mirror is as durable as its source topic, and as the topic that it replaces, unless the request or the link sets a
@@ -18,7 +24,7 @@ export type PlannedReplication = Pick<MirrorCreationRecord, 'replicationFactor' 
  */
 export async function planReplication(
   destination: Destination,
-  { configs, mirrorTopic }: { readonly configs: LinkConfigs; readonly mirrorTopic: string },
+  { source, configs, mirrorTopic }: Subject,
   request: Pick<CreateMirrorRequest, 'replicationFactor' | 'configs'>,
   { topic, described }: Pick<DiscoveredTopic, 'topic' | 'described'>,
 ): Promise<PlannedReplication> {
@@ -26,7 +32,8 @@ export async function planReplication(
   const chosen = request.replicationFactor ?? (rules ? configs.must('mirror.replication.factor') : -1)
   const replaced = destination.topic(mirrorTopic)
   const present = (replaced && rules?.replicasOf(replaced.topicId)) ?? 1
-  const { replicas, minIsr, hasSpare } = sourceDurability(topic, described)
+  const factor = rules ? await source.replicationFactor(topic) : 1
+  const { replicas, minIsr, hasSpare } = durabilityOf(factor, described.get(MIN_ISR)?.value)
   const planned = await withDurability(
     destination,
     {

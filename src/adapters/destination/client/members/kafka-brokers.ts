@@ -7,14 +7,24 @@ import type { Environment } from './environment.ts'
 
 const TIMEOUT_MS = 5000
 
-/** A broker counts unless it reveals that it is a node. A standalone node is the one broker of its cluster. */
+export interface KafkaBrokers {
+  /** A broker counts unless it reveals that it is a node. A standalone node is the one broker of its cluster. */
+  readonly running: number
+  /**
+   * Metadata omits stopped brokers, on which the controller still places replicas. The running ones are therefore no
+   * limit, unless the controller could place a replica on a joined node.
+   */
+  readonly replicasMax: number
+}
+
 export async function countKafkaBrokers({
   client: { pool },
   clock,
-}: Pick<Environment, 'client' | 'clock'>): Promise<number> {
-  if (pool.brokers.length <= 1) return 1
+}: Pick<Environment, 'client' | 'clock'>): Promise<KafkaBrokers> {
+  if (pool.brokers.length <= 1) return { running: 1, replicasMax: Number.POSITIVE_INFINITY }
   const restUrlOf = (broker: SourceBroker): Promise<URL | undefined> =>
     withDeadline(clock, TIMEOUT_MS, async signal => restUrlOfBroker(await pool.sharedTo(broker.id, signal), broker))
   const urls = await Promise.all(pool.brokers.map(broker => restUrlOf(broker).catch(() => undefined)))
-  return Math.max(1, urls.filter(url => url === undefined).length)
+  const running = Math.max(1, urls.filter(url => url === undefined).length)
+  return { running, replicasMax: running < urls.length ? running : Number.POSITIVE_INFINITY }
 }

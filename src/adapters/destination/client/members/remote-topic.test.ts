@@ -52,6 +52,16 @@ test('a joined node is not counted as a broker', async () => {
   deepEqual(await requestsIn(['broker', 'broker', 'broker', 'node']), ['3/2'])
 })
 
+test('a stopped broker gets a replica, and the topic accepts writes without it', async () => {
+  deepEqual(await requestsIn(['broker', 'broker']), ['3/2'])
+  deepEqual(await requestsIn(['broker']), ['3/1'])
+  deepEqual(await requestsIn(['broker'], factor => (factor > 1 ? 'not on this plan' : undefined)), [
+    '3/1',
+    '2/1',
+    '1/1',
+  ])
+})
+
 test('the replication factor is lowered if the controller has too few brokers, and for no other refusal', async () => {
   const tooFew = (factor: number) => (factor > 2 ? 'only 2 broker(s) are registered' : undefined)
   deepEqual(await requestsIn(['hidden', 'hidden', 'hidden'], tooFew), ['3/2', '2/1'])

@@ -33,6 +33,8 @@ const RETRY_DEADLINE_MS = 15_000
 const isShortOfBrokers = ({ errorCode, errorMessage }: ApiError): boolean =>
   errorCode === ErrorCode.INVALID_REPLICATION_FACTOR && /only \d+ broker/.test(errorMessage ?? '')
 
+const REFUSED_FACTOR: ReadonlySet<number> = new Set([ErrorCode.INVALID_REPLICATION_FACTOR, ErrorCode.POLICY_VIOLATION])
+
 export class RemoteTopic implements InternalTopic {
   readonly name: string
   readonly #options: RemoteTopicOptions
@@ -101,11 +103,13 @@ export class RemoteTopic implements InternalTopic {
 
   async #create(): Promise<void> {
     const { name, logger } = this.#options
-    const replicas = Math.min(REPLICAS, await countKafkaBrokers(this.#options))
-    let result = await this.#createWith(replicas)
-    // The controller places no replica on a cordoned broker, such as a joined node that has not revealed itself.
-    for (let fewer = replicas - 1; fewer > 0 && isShortOfBrokers(result); fewer--)
-      result = await this.#createWith(fewer)
+    const { running, replicasMax } = await countKafkaBrokers(this.#options)
+    let replicas = Math.min(REPLICAS, replicasMax)
+    let result = await this.#createWith(replicas, running)
+    // The controller places no replica on a cordoned broker, such as a joined node that has not revealed itself. A
+    // small cluster may have a policy against more replicas than it has brokers.
+    while (replicas > 1 && (isShortOfBrokers(result) || (replicas > running && REFUSED_FACTOR.has(result.errorCode))))
+      result = await this.#createWith(--replicas, running)
     const { errorCode, errorMessage, refused } = result
     for (const { key, wanted: value, reason } of refused)
       logger.warn('the destination refuses a config of an internal topic', { topic: name, key, value, reason })
@@ -116,7 +120,7 @@ export class RemoteTopic implements InternalTopic {
     throw new (isThrottled(result) ? Error : Refused)(`${name} could not be created: ${reason}`)
   }
 
-  #createWith(replicationFactor: number): ReturnType<typeof createWithAccepted> {
+  #createWith(replicationFactor: number, runningBrokers: number): ReturnType<typeof createWithAccepted> {
     const { client, name, cleanupPolicy, configs } = this.#options
     const create = async (optional: ConfigChanges, validateOnly: boolean) => {
       const all = new Map([...optional, ['cleanup.policy', cleanupPolicy]])
@@ -127,7 +131,7 @@ export class RemoteTopic implements InternalTopic {
       return result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
     }
     const durability = {
-      'min.insync.replicas': String(replicationFactor === REPLICAS ? 2 : 1),
+      'min.insync.replicas': String(replicationFactor === REPLICAS && runningBrokers > 1 ? 2 : 1),
       'unclean.leader.election.enable': 'false',
     }
     return createWithAccepted(new Map(Object.entries({ ...durability, ...configs })), create)
