@@ -53,6 +53,12 @@ test('a timeout separates pending topics from failed and deleted ones', async t 
   await rejects(waiting, { name: 'MirrorWaitFailed', pending: ['b'], failed: ['c', 'd'] })
 })
 
+test('a promote that the node has withdrawn fails at once', async t => {
+  const admin = await scripted(t, [cluster, mirrors({ a: 'PENDING_STOPPED' }), mirrors({ a: 'ACTIVE' })], 500)
+  const waiting = admin.waitForMirrors('west', 'promote', ['a'], { pollIntervalMs: 1, timeoutMs: 2000 })
+  await rejects(waiting, { name: 'MirrorWaitFailed', pending: [], failed: ['a'] })
+})
+
 test('a signal ends the waiting while a request is in flight', async t => {
   const stop = new AbortController()
   const admin = await scripted(t, [cluster, () => stop.abort(new Error('enough'))])

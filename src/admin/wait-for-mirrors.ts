@@ -1,5 +1,5 @@
 /** Polls mirror topics until an action has completed. */
-import { hasCompleted, type MirrorAction, mirrorActions } from '../core/vocabulary/mirror-actions.ts'
+import { hasCompleted, hasFailed, type MirrorAction, mirrorActions } from '../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../rest/schemas/mirrors.ts'
 import { pause } from './pause.ts'
 import { retryWhileAway } from './retry-while-away.ts'
@@ -66,7 +66,7 @@ function progressOf(action: MirrorAction, mirror: MirrorData | undefined): 'comp
   // A failover of a topic that was about to become a mirror leaves an ordinary topic.
   if (!mirror) return action === 'failover' ? 'complete' : 'failed'
   if (hasCompleted(action, mirror)) return 'complete'
-  return ['FAILED', ...(mirrorActions[action].abandoned ?? [])].includes(mirror.mirror_status) ? 'failed' : 'pending'
+  return hasFailed(action, mirror) ? 'failed' : 'pending'
 }
 
 function goalOf(action: MirrorAction): string {

@@ -82,6 +82,7 @@ const rows = {
     summary: 'make mirror topics writable once they have caught up; stop the producers at the source first',
     options: ['together'],
     reached: ['STOPPED'],
+    abandoned: [...following, 'PAUSED'],
     movesClients: true,
   },
   failover: {
@@ -145,6 +146,10 @@ export function hasCompleted(
   const { reached = [], endsAtPeer = false } = findMirrorAction(action) ?? {}
   return reached.includes(mirror.mirror_status) && (!endsAtPeer || typeof mirror.reversal?.read_only_ms === 'number')
 }
+
+/** True if the action has ended without its result, so that waiting for it is pointless. */
+export const hasFailed = (action: string, { mirror_status: status }: { readonly mirror_status: string }): boolean =>
+  status === 'FAILED' || findMirrorAction(action)?.abandoned?.includes(status) === true
 
 /** Replaces the advice to move the producers here. The other cluster may have failed over last, and be the primary. */
 export const CHOOSE_STANDBY =

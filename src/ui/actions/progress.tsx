@@ -2,7 +2,7 @@
  * What becomes of each topic after a verb was accepted, until all are where the verb leads; what was refused, in place.
  */
 
-import { findMirrorAction, hasCompleted, RESTART_CLIENTS } from '../../core/vocabulary/mirror-actions.ts'
+import { findMirrorAction, hasCompleted, hasFailed, RESTART_CLIENTS } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
 import { lagOf } from '../../rest/text/health-text.ts'
 import { call } from '../api/api-client.ts'
@@ -30,12 +30,13 @@ export function Progress({ link, action, rows }: ProgressProps) {
   const names = rows.filter(row => !isRefused(row)).map(row => row.mirror_topic_name)
   const loaded = useLoaded(signal => mirrorsOf(link, names, signal), `${link} ${action}`, PERIOD_MS)
   const now = new Map((loaded.value.value ?? []).map(mirror => [mirror.mirror_topic_name, mirror]))
-  const isThere = (name: string) => {
+  const is = (ending: (action: string, mirror: MirrorData) => boolean) => (name: string) => {
     const mirror = now.get(name)
-    return mirror !== undefined && hasCompleted(action, mirror)
+    return mirror !== undefined && ending(action, mirror)
   }
+  const isThere = is(hasCompleted)
   const there = names.filter(isThere).length
-  const failed = names.filter(name => now.get(name)?.mirror_status === 'FAILED').length
+  const failed = names.filter(is(hasFailed)).length
   const isOver = there + failed === names.length
   const isBusy = rows.some(row => row.error_name === 'MIRROR_BUSY' || row.consistency?.is_unfinished)
   return (
@@ -45,6 +46,7 @@ export function Progress({ link, action, rows }: ProgressProps) {
           {numberText(there)} of {numberText(names.length)}
         </strong>{' '}
         {isOver ? 'done.' : 'done. The action continues if you close this dialog.'}
+        {failed > 0 ? ` ${numberText(failed)} failed.` : ''}
         {rows.length > names.length ? ` ${numberText(rows.length - names.length)} rejected.` : ''}
       </p>
       <progress max={Math.max(1, names.length)} value={there} aria-label="Topics completed" />
