@@ -71,6 +71,8 @@ export interface CutoverRecord {
   readonly deadlineMs: number
   /** When the write block began or, without one, when the last write was observed. */
   readonly writesEndedMs: number
+  /** When a rollback lifted the write block, or -1. */
+  readonly liftedMs: number
   /** When the last mirror stopped, or -1. */
   readonly writableMs: number
   /** -1 if the source was not checked. */
@@ -123,6 +125,7 @@ export interface UnblockResult {
 type Bookkeeping =
   | 'awaitedTopics'
   | 'isOfPromote'
+  | 'liftedMs'
   | 'blocks'
   | 'hadSteadyWriters'
   | 'lateAclsUntilMs'

@@ -23,6 +23,7 @@ import { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { createsMirrors, type SharedSelection, sharedSelection } from '../remote/topics/shared-selection.ts'
 import { hasEndedCut } from '../state/cut-visibility.ts'
 import { healthyLink, type LinkHealth } from '../state/link-health.ts'
+import { blockPhaseOf } from '../state/records/cutover-record.ts'
 import { differsOnlyInProgress, type LinkRecord } from '../state/records/link-record.ts'
 import { isFetched } from '../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../state/records/mirror-record.ts'
@@ -116,7 +117,10 @@ export class LinkRuntime {
       }),
     )
     this.recoveryLimits = new RecoveryLimits(parts.desired, link.linkId, () => this.#configs)
-    this.activity = new SourceActivity(parts.clock, mirror => this.#directQuietMsOf(mirror))
+    this.activity = new SourceActivity(parts.clock, {
+      directQuietMsOf: mirror => this.#directQuietMsOf(mirror),
+      blockOf: ({ mirrorTopic }) => blockPhaseOf(parts.desired.link(link.linkId)?.cutover, mirrorTopic),
+    })
     this.comparison = new RecordComparison(this.#parts, link.linkId, this.groupStates.activity)
     this.stranded = new StrandedRecords(this.#parts, link.linkId)
     this.schemas = new LinkSchemas({ ...this.#parts, sides: this.sides }, link.linkId, () => this.#configs)

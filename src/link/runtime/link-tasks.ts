@@ -46,7 +46,7 @@ import { type AutoCreateParts, autoCreateMirrors, retryCreationMs } from '../tas
 import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
 import { syncPartitions } from '../tasks/topics/partition-sync.ts'
 import type { RecordComparison } from '../tasks/topics/record-comparison.ts'
-import { activityPeriodMs, type SourceActivity } from '../tasks/topics/source-activity.ts'
+import { activityPeriodMs, type FetchedEnd, type SourceActivity } from '../tasks/topics/source-activity.ts'
 import type { StrandedRecords } from '../tasks/topics/stranded-records.ts'
 import { syncTopicConfigs, type TopicConfigsSyncParts } from '../tasks/topics/topic-configs-sync.ts'
 import { watchdogPeriodMs, watchPartitions } from '../tasks/topics/watchdog.ts'
@@ -393,16 +393,20 @@ export function autoCreateParts(
 }
 
 function activityRound({ destination, nodes }: EngineParts, link: TaskedLink): SyncTaskOptions['work'] {
-  const highWatermarksOf = ({ mirrorTopic, topicId, startOffsets }: MirrorRecord): (number | undefined)[] => {
+  const endsOf = ({ mirrorTopic, topicId, startOffsets }: MirrorRecord): (FetchedEnd | undefined)[] => {
     const own = link.mirror(mirrorTopic)?.metrics
-    return startOffsets.map((_, partition) =>
-      destination.leads(topicId, partition)
-        ? own?.[partition]?.lag.highWatermark
-        : (nodes.reports.of(topicId, partition)?.sourceHighWatermark ?? undefined),
-    )
+    return startOffsets.map((_, partition) => {
+      if (destination.leads(topicId, partition)) {
+        const { highWatermark, seenAtMs = null } = own?.[partition]?.lag ?? {}
+        return highWatermark === undefined ? undefined : { highWatermark, timeMs: seenAtMs }
+      }
+      const { sourceHighWatermark: highWatermark = null, lastFetchTimeMs = null } =
+        nodes.reports.of(topicId, partition) ?? {}
+      return highWatermark === null ? undefined : { highWatermark, timeMs: lastFetchTimeMs }
+    })
   }
   return async () => {
-    link.activity.sample(link.followed, highWatermarksOf)
+    link.activity.sample(link.followed, endsOf)
     return []
   }
 }

@@ -84,6 +84,26 @@ class Scene {
     return this.fixture.engine.cutovers.begin('west', { ...ORDERS, ...request })
   }
 
+  /** Begins a cutover that cannot complete, and aborts it. */
+  async abortAfter(seconds: number): Promise<void> {
+    await this.cutOver({ blockWrites: true, quietPeriodMs: 110_000 })
+    await this.pass(seconds)
+    await this.fixture.engine.cutovers.abort('west')
+    await this.fixture.clock.advance(200)
+    deepEqual([this.cutover.state, this.isBlocked], ['ROLLED_BACK', false])
+  }
+
+  /** Until the node is killed, or the link's cutover has ended. */
+  async passUntilEnded(): Promise<void> {
+    const hasEnded = () => /COMPLETED|ROLLED_BACK/.test(this.fixture.engine.describeLink('west').cutover?.state ?? '')
+    for (let seconds = 0; !this.fixture.process.killed && !hasEnded(); seconds++) {
+      ok(seconds < 40, 'the cutover ends')
+      await this.pass(1)
+      // Polling through the whole timeout would take minutes for a sweep.
+      if (seconds === 18) this.fixture.clock.skip(120_000)
+    }
+  }
+
   /** The mirror has stopped with every record of its source. */
   async assertComplete(): Promise<void> {
     equal(this.mirror.status, 'STOPPED', this.mirror.reason ?? '')
@@ -263,3 +283,109 @@ test('a cutover waits for a slow producer that its requested block cannot stop',
   equal(scene.mirror.status, 'ACTIVE')
   await scene.fixture.engine.stop()
 })
+
+for (const everyMs of [500, 12_000])
+  for (const isNewCoordinator of [false, true])
+    test(`the silence behind a lifted block does not end the wait (${everyMs} ms, new coordinator: ${isNewCoordinator})`, async () => {
+      const scene = await Scene.open({ hasAcl: true })
+      await scene.produce(everyMs)
+      await scene.abortAfter(100)
+      // The producer has crashed at the block, and takes this long to restart.
+      scene.everyMs = undefined
+      if (isNewCoordinator) await scene.fixture.start()
+      await scene.act('promote')
+      await scene.pass(20)
+      match(scene.mirror.reason ?? '', /may restart after the write block/)
+      await scene.produce(everyMs, 45)
+      await scene.assertComplete()
+    })
+
+test('a lifted block is no pause of the producer, so the next block is no longer than the first', async () => {
+  const scene = await Scene.open({ hasAcl: true })
+  await scene.produce(500)
+  await scene.abortAfter(60)
+  await scene.pass(5)
+  await scene.cutOver()
+  await scene.pass(12)
+  await scene.assertComplete()
+})
+
+test('a lifted block does not delay the promote of a topic that was idle before it', async () => {
+  const scene = await Scene.open({ hasAcl: true })
+  await scene.abortAfter(5)
+  await scene.act('promote')
+  await scene.pass(2)
+  await scene.assertComplete()
+})
+
+for (const isWritten of [true, false])
+  test(`a pending promote outlasts an outage of ${isWritten ? 'the link' : 'the source'}, and still waits`, async () => {
+    const scene = await Scene.open()
+    await scene.produce(12_000)
+    await scene.act('promote')
+    scene.fixture.source.failure = { failure: 'retriable', message: 'no route' }
+    await scene.fixture.clock.advance(200_000)
+    if (isWritten) scene.write()
+    scene.fixture.source.failure = undefined
+    await scene.pass(60)
+    match(scene.mirror.reason ?? '', WAITS)
+    scene.everyMs = undefined
+    await scene.pass(30)
+    await scene.assertComplete()
+  })
+
+test('a withdrawn promote says why, and can be repeated', async () => {
+  const scene = await Scene.open({ hasAcl: true })
+  scene.isSuperUser = true
+  await scene.produce(12_000)
+  await scene.act('promote')
+  await scene.pass(140)
+  const [last] = scene.fixture.engine.describeHistory('west', 'orders')
+  match(last?.reason ?? '', /promote was withdrawn.*timed out/)
+  scene.everyMs = undefined
+  await scene.act('promote')
+  await scene.pass(35)
+  await scene.assertComplete()
+})
+
+for (const [ending, downSeconds, stalls] of [
+  ['completes', 0, false],
+  ['is withdrawn', 0, true],
+  ['is withdrawn after a long outage', 150, true],
+] as const)
+  for (const side of ['before', 'after'] as const)
+    test(`sweep: a promote that blocks its producer ${ending}, if its node dies ${side} any side effect`, async () => {
+      for (let at = 0; ; at++) {
+        const scene = await Scene.open({ hasAcl: true })
+        const { fixture } = scene
+        fixture.source.admin.effect = change =>
+          fixture.process.effect('change source ACLs', () => {
+            change()
+            // The block interrupts a transaction, which then never ends.
+            if (stalls && scene.isBlocked) scene.partition.openSince = 4
+          })
+        scene.hasTimestamps = true
+        await scene.produce(500, 5)
+        await scene.act('promote')
+        fixture.process.planCrash({ at, side })
+        await scene.passUntilEnded()
+        if (!fixture.process.killed) {
+          await fixture.engine.stop()
+          return ok(at > 6)
+        }
+        const killedAt = `effect ${at}: ${fixture.process.effects.at(-1)}`
+        fixture.engine.cutovers.stop()
+        fixture.clock.skip(downSeconds * 1000)
+        await fixture.start()
+        await scene.passUntilEnded()
+        equal(scene.isBlocked, !stalls, killedAt)
+        if (!stalls) {
+          await scene.assertComplete()
+          continue
+        }
+        // A promote whose cutover expires before the block goes on waiting.
+        match(scene.mirror.status, /^(ACTIVE|PENDING_STOPPED)$/, killedAt)
+        deepEqual(fixture.source.admin.acls, [APP], killedAt)
+        await fixture.engine.stop()
+      }
+    })

@@ -4,7 +4,7 @@ import type { FetchedBatches } from '../../ports/index.ts'
 import { TimedOffsets } from './timed-offsets.ts'
 
 /** Longer than the source takes to confirm an idle partition, and the link coordinator to poll the report of that. */
-const UNCONFIRMED_MS_MAX = 15_000
+export const UNCONFIRMED_MS_MAX = 15_000
 
 /**
  * The time lag that operators see. The estimate assumes that nothing arrives between two fetch responses. That holds

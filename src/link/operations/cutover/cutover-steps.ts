@@ -207,6 +207,7 @@ async function rollBack(link: DrivenLink, cutover: CutoverRecord): Promise<StepR
   return (
     (await liftBlock(link, withoutBlocks(withoutBlocks(staying, kept), lifted))) ?? {
       state: 'ROLLED_BACK',
+      liftedMs: link.clock.nowMs(),
       blocks: withBlocks(withoutBlocks(blocks, topics), kept),
       ...lateAcls(link, cutover),
     }

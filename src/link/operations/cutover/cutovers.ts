@@ -55,7 +55,7 @@ import {
   hasBegunToStop,
 } from './cutover-link.ts'
 import { blockWarnings, mayRollBack, type Observations, runStep, type StepResult } from './cutover-steps.ts'
-import { mayBlockByDefault, needsBlock, waitingUnits } from './default-block.ts'
+import { mayBlockByDefault, topicsToBlock, waitingUnits } from './default-block.ts'
 import { Drain } from './drain.ts'
 import { HoldGate, holdLimitMs } from './hold-gate.ts'
 import { planCutover } from './plan-cutover.ts'
@@ -319,12 +319,8 @@ export class Cutovers implements CutoversApi {
 
   /** A promote gets its write block from a cutover, which records it, watches it, and lifts it if the promote stalls. */
   async #blockForPromotes(link: LinkRecord): Promise<void> {
-    const units = await mapAll(waitingUnits(this.#context.desired, link), async records => {
-      const names = records.map(({ mirrorTopic }) => mirrorTopic)
-      const unit = this.#open(link, names)
-      return (await mayBlockByDefault(unit)) && (await needsBlock(unit)) ? names : []
-    })
-    const names = units.flat()
+    const units = waitingUnits(this.#context.desired, link)
+    const names = await topicsToBlock(units, topics => this.#open(link, topics))
     if (names.length === 0) return
     const planned = await planCutover(link, this.#open(link, names), { selection: { names }, blocksByDefault: true })
     if (planned.blocksWrites) await this.#begin(link, { ...planned, isOfPromote: true })
@@ -368,8 +364,14 @@ export class Cutovers implements CutoversApi {
     const mirrors = () => topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
     const isReversible = (): boolean => mayRollBack({ mirrors: mirrors() }, cutover)
     const giveUp = async (reason: string): Promise<StepResult> => {
-      if (cutover.state !== 'PROMOTING') return rollback(reason)
-      await withdrawPromotes(this.#context, mirrors(), 'the cutover was rolled back')
+      // A rollback keeps the block of a pending promote, which could then leave both clusters without writes for good.
+      const hasPromoted = cutover.state === 'PROMOTING' || (cutover.isOfPromote && cutover.state === 'BLOCKING')
+      if (!hasPromoted) return rollback(reason)
+      await withdrawPromotes(
+        this.#context,
+        mirrors(),
+        `the promote was withdrawn, because its cutover was rolled back. ${reason}`,
+      )
       // The promote may have been decided first.
       return isReversible() ? rollback(reason) : 'the promote is decided'
     }

@@ -8,32 +8,43 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { promotionUnits } from '../../tasks/promotion/promotion-units.ts'
 import { awaitsProducers } from '../../tasks/promotion/source-producers.ts'
 import { unboundTopics } from './block-reach.ts'
-import { type CutoverLink, sourceTopicsOf } from './cutover-link.ts'
+import type { CutoverLink } from './cutover-link.ts'
 import { hasAcl } from './write-block.ts'
 
 /** A mirror that is further behind would keep the producers blocked while it catches up. */
 const LAG_MS_MAX = 10_000
 
+type Unit = readonly MirrorRecord[]
+
+/** True if the link is known to be able to block its selected topics without harm. Never rejects. */
+export const mayBlockByDefault = async (link: CutoverLink): Promise<boolean> =>
+  (await blockableUnits(link, [link.mirrors])).length > 0
+
 /**
- * True if the link is known to be able to block these topics without harm. A topic's first ACL can lock out its readers,
- * the block would hold forwarded producers for the whole wait, and the relay of a tunnel may refuse it. Never rejects.
+ * A topic's first ACL can lock out its readers, the block would hold forwarded producers for the whole wait, and the
+ * relay of a tunnel may refuse it.
  */
-export async function mayBlockByDefault(link: CutoverLink): Promise<boolean> {
-  const { source, signal, configs, mirrors } = link
-  if (mirrors.length === 0 || link.forwarding || configs.must('connection.mode') === 'INBOUND') return false
+async function blockableUnits(link: CutoverLink, units: readonly Unit[]): Promise<Unit[]> {
+  const { source, signal, configs } = link
+  if (link.mirrors.length === 0 || link.forwarding || configs.must('connection.mode') === 'INBOUND') return []
   try {
     const atSource = await source.whileResponding(() => source.describeAcls(signal))
-    if (atSource.kind !== 'acls' || !sourceTopicsOf(link).every(topic => hasAcl(atSource.acls, topic))) return false
-    if (unboundTopics(link, atSource.acls, {}).length === mirrors.length) return false
-    return (await source.whileResponding(() => source.admin.mayAlterAcls(signal))) === true
+    if (atSource.kind !== 'acls') return []
+    const harmless = units.filter(
+      mirrors =>
+        mirrors.every(({ sourceTopic }) => hasAcl(atSource.acls, sourceTopic)) &&
+        unboundTopics({ configs, mirrors }, atSource.acls, {}).length < mirrors.length,
+    )
+    const mayAlter = harmless.length > 0 && (await source.whileResponding(() => source.admin.mayAlterAcls(signal)))
+    return mayAlter === true ? harmless : []
   } catch {
     // Without a block, the node waits for the producers.
-    return false
+    return []
   }
 }
 
 /** The units of pending promotes that wait for producers, unless a cutover has failed since they were requested. */
-export function waitingUnits(desired: DesiredState, { linkId, cutover }: LinkRecord): (readonly MirrorRecord[])[] {
+export function waitingUnits(desired: DesiredState, { linkId, cutover }: LinkRecord): Unit[] {
   if (cutover && isInProgress(cutover)) return []
   const failedMs = cutover?.state === 'ROLLED_BACK' ? cutover.startTimeMs : -1
   const waits = (record: MirrorRecord): boolean => awaitsProducers(desired, record) && record.stateTimeMs > failedMs
@@ -43,16 +54,27 @@ export function waitingUnits(desired: DesiredState, { linkId, cutover }: LinkRec
 }
 
 /**
- * True if the source has received a write since the promote of these mirrors was requested, and little else delays that
- * promote. An operator who has stopped the producers first therefore gets no block.
+ * The topics of the units whose source has received a write since their promote was requested, if little else delays
+ * that promote. An operator who has stopped the producers first therefore gets no block. All units share the requests.
  */
-export async function needsBlock(link: CutoverLink): Promise<boolean> {
-  const rows = await link.previewPromote({ isPoll: true })
-  const requestedMs = new Map(link.mirrors.map(({ mirrorTopic, stateTimeMs }) => [mirrorTopic, stateTimeMs]))
+export async function topicsToBlock(
+  units: readonly Unit[],
+  open: (topics: readonly string[]) => CutoverLink,
+): Promise<string[]> {
+  const blockable = units.length > 0 ? await blockableUnits(open(namesOf(units)), units) : []
+  if (blockable.length === 0) return []
+  const link = open(namesOf(blockable))
+  const rows = new Map((await link.previewPromote({ isPoll: true })).map(row => [row.mirrorTopicName, row]))
   const nowMs = link.clock.nowMs()
-  const isWritten = ({ mirrorTopicName, sourceLastWriteAgeMs: ageMs }: AlterMirrorRow): boolean =>
-    ageMs !== undefined && nowMs - ageMs >= (requestedMs.get(mirrorTopicName) ?? nowMs)
-  const isNearlyReady = ({ errorCode, groupsInUse = [], lags }: AlterMirrorRow): boolean =>
-    errorCode === null && groupsInUse.length === 0 && lags.every(({ lagMs }) => lagMs !== null && lagMs <= LAG_MS_MAX)
-  return rows.some(isWritten) && rows.every(isNearlyReady)
+  const isWritten = ({ mirrorTopic, stateTimeMs: requestedMs }: MirrorRecord): boolean =>
+    nowMs - (rows.get(mirrorTopic)?.sourceLastWriteAgeMs ?? Number.POSITIVE_INFINITY) >= requestedMs
+  const isReady = ({ mirrorTopic }: MirrorRecord): boolean => isNearlyReady(rows.get(mirrorTopic))
+  return namesOf(blockable.filter(unit => unit.some(isWritten) && unit.every(isReady)))
 }
+
+const isNearlyReady = (row: AlterMirrorRow | undefined): boolean =>
+  row?.errorCode === null &&
+  !row.groupsInUse?.length &&
+  row.lags.every(({ lagMs }) => lagMs !== null && lagMs <= LAG_MS_MAX)
+
+const namesOf = (units: readonly Unit[]): string[] => units.flat().map(({ mirrorTopic }) => mirrorTopic)

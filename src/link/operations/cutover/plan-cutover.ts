@@ -46,6 +46,7 @@ export async function planCutover(
     startTimeMs: clock.nowMs(),
     deadlineMs: clock.nowMs() + (request.timeoutMs ?? TIMEOUT_MS),
     writesEndedMs: -1,
+    liftedMs: -1,
     writableMs: -1,
     strandedRecords: -1,
     rollbackReason: null,

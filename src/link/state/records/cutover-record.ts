@@ -31,6 +31,7 @@ export const cutoverFields = struct({
   lateTopics: array(struct(topicFields), { tag: 4, nullable: '0+', default: null }),
   awaitedTopics: list(string, { tag: 5 }),
   isOfPromote: bool({ tag: 6 }),
+  liftedMs: float64({ tag: 7, default: -1 }),
 })
 
 type Stored = Omit<CutoverRecord, 'state' | 'blocks' | 'lateTopics'> & {
@@ -69,6 +70,28 @@ export const ownBlocksOf = ({ blocks, topics }: CutoverRecord): SourceBlock[] =>
 
 export const blockedTopicsOf = ({ blocks }: CutoverRecord): string[] =>
   blocks.filter(({ isMissing }) => !isMissing).map(({ mirrorTopic }) => mirrorTopic)
+
+/** Times are wall times. */
+export type BlockPhase =
+  { readonly kind: 'set' | 'lifting' } | { readonly kind: 'lifted'; readonly setMs: number; readonly liftedMs: number }
+
+const phases = new WeakMap<CutoverRecord, ReadonlyMap<string, BlockPhase>>()
+
+/** What the link's last cutover has done to the producers of a topic. Undefined if it has not blocked them. */
+export const blockPhaseOf = (cutover: CutoverRecord | undefined, mirrorTopic: string): BlockPhase | undefined =>
+  cutover && phases.getOrInsertComputed(cutover, blockPhases).get(mirrorTopic)
+
+function blockPhases(cutover: CutoverRecord): ReadonlyMap<string, BlockPhase> {
+  const { state, topics, blocksWrites, writesEndedMs: setMs, liftedMs } = cutover
+  if (!blocksWrites || setMs < 0) return new Map()
+  const blocked = new Set(blockedTopicsOf(cutover))
+  return new Map(
+    topics.flatMap(({ mirrorTopic }): [string, BlockPhase][] => {
+      if (blocked.has(mirrorTopic)) return [[mirrorTopic, { kind: state === 'ROLLING_BACK' ? 'lifting' : 'set' }]]
+      return liftedMs < 0 ? [] : [[mirrorTopic, { kind: 'lifted', setMs, liftedMs }]]
+    }),
+  )
+}
 
 /** The state of the block as of its last successful check. */
 export function writeBlockOf(cutover: CutoverRecord): WriteBlockState {

@@ -7,9 +7,11 @@
 import type { Clock } from '../../../core/async/clock.ts'
 import { scanPeriodMs } from '../../../core/async/scan-period.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { UNCONFIRMED_MS_MAX } from '../../mirror/partition/lag-clock.ts'
 import type { SourceCluster } from '../../ports/index.ts'
+import type { BlockPhase } from '../../state/records/cutover-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { HISTORY_MS, paceOf } from './write-pace.ts'
+import { HISTORY_MS, paceOf, withoutSilence } from './write-pace.ts'
 
 const SAMPLE_MS = 2000
 /** A longer period only loosens the bound on the age of the last write. */
@@ -22,8 +24,22 @@ const RECALL_MS = 128_000
 const SLOT_MS = 4000
 /** A fetcher can know an older high watermark than a request. After this time, a lower one means a truncation. */
 const STALE_END_MS = 10_000
+/** A producer may exit on the error of a write block. It has this long to return once the block is lifted. */
+const RESTART_MS = 30_000
 
 type Source = Pick<SourceCluster, 'listOffsets'>
+
+interface Facts {
+  /** The time for which the source topic is known to have received only forwarded writes. */
+  directQuietMsOf(mirror: MirrorRecord): number | undefined
+  blockOf(mirror: MirrorRecord): BlockPhase | undefined
+}
+
+/** What the last fetch response of a partition has shown. Its time is from the leader's clock, so only a change counts. */
+export interface FetchedEnd {
+  readonly highWatermark: number
+  readonly timeMs: number | null
+}
 
 /** What the caller has just read at the source. */
 export interface SourceEnds {
@@ -44,26 +60,40 @@ interface Observation {
   /** The last write came after this time. Undefined if none is known. */
   writtenAfterMs: number | undefined
   isRecalled: boolean
+  /** When the source last responded for every partition, and the times of those fetch responses. */
+  confirmedMs: number
+  responseTimes: readonly FetchedEnd['timeMs'][]
+  /** The source has not responded since `confirmedMs`. */
+  isCutOff: boolean
+  /** The wall time of the last lifted write block that `writesMs` accounts for. */
+  liftedMs: number | undefined
+  /** Until then, the producers that this block has stopped may restart. */
+  restartsUntilMs: number
 }
 
 export class SourceActivity {
   readonly #clock: Clock
-  readonly #directQuietMsOf: (mirror: MirrorRecord) => number | undefined
+  readonly #facts: Facts
   readonly #observations = new Map<Uuid, Observation>()
 
-  /** `directQuietMsOf` is the time for which the source topic is known to have received only forwarded writes. */
-  constructor(clock: Clock, directQuietMsOf: (mirror: MirrorRecord) => number | undefined) {
+  constructor(clock: Clock, facts: Facts) {
     this.#clock = clock
-    this.#directQuietMsOf = directQuietMsOf
+    this.#facts = facts
   }
 
   /** Samples what the fetchers know, without a request. A mirror that is left out starts over. */
-  sample(mirrors: readonly MirrorRecord[], highWatermarksOf: (mirror: MirrorRecord) => (number | undefined)[]): void {
+  sample(mirrors: readonly MirrorRecord[], endsOf: (mirror: MirrorRecord) => (FetchedEnd | undefined)[]): void {
     const followed = new Set(mirrors.map(({ topicId }) => topicId))
     for (const topicId of this.#observations.keys()) if (!followed.has(topicId)) this.#observations.delete(topicId)
     for (const mirror of mirrors) {
-      const ends = highWatermarksOf(mirror)
-      if (ends.every(end => end !== undefined)) this.#observe(mirror, sum(ends))
+      const ends = endsOf(mirror)
+      const isKnown = ends.every(end => end !== undefined)
+      const seen = this.#observations.get(mirror.topicId)
+      if (seen && isKnown && ends.every(({ timeMs }, partition) => timeMs !== seen.responseTimes[partition])) {
+        seen.responseTimes = ends.map(({ timeMs }) => timeMs)
+        this.#confirm(seen)
+      } else if (seen) seen.isCutOff = this.#clock.monotonicMs() - seen.confirmedMs > UNCONFIRMED_MS_MAX
+      if (isKnown && !seen?.isCutOff) this.#observe(mirror, sum(ends.map(({ highWatermark }) => highWatermark)))
     }
   }
 
@@ -80,7 +110,13 @@ export class SourceActivity {
    */
   async recentProducer(mirror: MirrorRecord, source: Source, ends?: SourceEnds): Promise<string | undefined> {
     const current = ends ?? { highWatermarks: await offsetsAt(source, mirror, 'latest') }
-    const { writesMs, lastSampleMs } = await this.#update(mirror, source, current)
+    const { writesMs, lastSampleMs, restartsUntilMs } = await this.#update(mirror, source, current)
+    const block = this.#facts.blockOf(mirror)?.kind
+    if (block === 'lifting' || (block !== 'set' && lastSampleMs < restartsUntilMs))
+      return (
+        `a producer of source topic "${mirror.sourceTopic}" may restart after the write block, ` +
+        `for ${secondsText(RESTART_MS)} from the end of its rollback`
+      )
     const { pauseMs, silenceMs } = paceOf(writesMs)
     if (lastSampleMs - (writesMs.at(-1) ?? Number.NEGATIVE_INFINITY) >= silenceMs) return undefined
     const pace = pauseMs > 0 ? `was written at intervals of up to ${secondsText(pauseMs)}` : 'has just been written'
@@ -91,6 +127,8 @@ export class SourceActivity {
   }
 
   async #update(mirror: MirrorRecord, source: Source, ends: SourceEnds): Promise<Observation> {
+    const known = this.#observations.get(mirror.topicId)
+    if (known) this.#confirm(known)
     const seen = this.#observe(mirror, sum(ends.highWatermarks.values()))
     const { openAtMs, lastSampleMs } = seen
     // The marker that ends a stopped producer's transaction would look like a write after a long pause.
@@ -123,17 +161,37 @@ export class SourceActivity {
     if (lastMs !== undefined) seen.writtenAfterMs ??= lastMs - SLOT_MS
   }
 
+  /** Producers that wrote until an outage of the source or the link keep their pace across it. */
+  #confirm(seen: Observation): void {
+    const nowMs = this.#clock.monotonicMs()
+    const writesMs = seen.isCutOff && withoutSilence(seen.writesMs, seen.confirmedMs, nowMs)
+    Object.assign(seen, { confirmedMs: nowMs, isCutOff: false }, writesMs && { writesMs, lastSampleMs: nowMs })
+  }
+
+  #skipLiftedBlock(mirror: MirrorRecord, seen: Observation): void {
+    const block = this.#facts.blockOf(mirror)
+    if (block?.kind !== 'lifted' || block.liftedMs === seen.liftedMs) return
+    const wallOffsetMs = this.#clock.nowMs() - this.#clock.monotonicMs()
+    const [fromMs, untilMs] = [block.setMs - wallOffsetMs, block.liftedMs - wallOffsetMs]
+    const writesMs = withoutSilence(seen.writesMs, fromMs, untilMs)
+    // A coordinator that has not seen the time before the block must assume that it stopped a producer.
+    if (writesMs || fromMs < Math.max(seen.first.atMs, seen.restartsUntilMs))
+      seen.restartsUntilMs = untilMs + RESTART_MS
+    Object.assign(seen, { liftedMs: block.liftedMs }, writesMs && { writesMs })
+  }
+
   #observe(mirror: MirrorRecord, end: number): Observation {
     const nowMs = this.#clock.monotonicMs()
-    const directQuietMs = this.#directQuietMsOf(mirror)
-    const seen = this.#observations.get(mirror.topicId)
+    const directQuietMs = this.#facts.directQuietMsOf(mirror)
+    let seen = this.#observations.get(mirror.topicId)
     // After a gap in the samples, growth says nothing about when the writes came.
     if (!seen || nowMs - seen.lastSampleMs >= RECENT_MS) {
-      const unknown = { openAtMs: undefined, writesMs: [], writtenAfterMs: undefined, isRecalled: false }
-      const begun = { ...unknown, first: { end, atMs: nowMs }, end, lastSampleMs: nowMs, directQuietMs }
-      this.#observations.set(mirror.topicId, begun)
-      return begun
+      seen = firstObservation({ end, directQuietMs }, nowMs)
+      this.#observations.set(mirror.topicId, seen)
+      this.#skipLiftedBlock(mirror, seen)
+      return seen
     }
+    this.#skipLiftedBlock(mirror, seen)
     if (end < seen.end && nowMs - seen.lastSampleMs < STALE_END_MS) return seen
     if (isWrittenDirectly(seen, { end, directQuietMs })) {
       seen.writesMs = [...seen.writesMs.filter(ms => nowMs - ms <= HISTORY_MS), nowMs]
@@ -144,6 +202,21 @@ export class SourceActivity {
 }
 
 type Sample = Pick<Observation, 'end' | 'directQuietMs'>
+
+const firstObservation = (sample: Sample, nowMs: number): Observation => ({
+  ...sample,
+  first: { end: sample.end, atMs: nowMs },
+  lastSampleMs: nowMs,
+  openAtMs: undefined,
+  writesMs: [],
+  writtenAfterMs: undefined,
+  isRecalled: false,
+  confirmedMs: nowMs,
+  responseTimes: [],
+  isCutOff: false,
+  liftedMs: undefined,
+  restartsUntilMs: Number.NEGATIVE_INFINITY,
+})
 
 /** The mirror attributes a write only after it has fetched it, which can be later than the growth is seen. */
 function isWrittenDirectly(before: Sample, { end, directQuietMs }: Sample): boolean {

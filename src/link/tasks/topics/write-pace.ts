@@ -28,3 +28,16 @@ export function paceOf(writesMs: readonly number[]): WritePace {
   }, 0)
   return { pauseMs, silenceMs: MARGIN_MS + SILENCE_PER_PAUSE * pauseMs }
 }
+
+/**
+ * Removes the silence of a period in which producers could not write, or the link could not see them. It would otherwise
+ * count as their stop, and later as their pause. The earlier writes move forward by its length. Returns undefined if the
+ * producers had already stopped.
+ */
+export function withoutSilence(writesMs: readonly number[], fromMs: number, untilMs: number): number[] | undefined {
+  const earlier = writesMs.filter(ms => ms <= untilMs)
+  const lastMs = earlier.at(-1)
+  if (lastMs === undefined || fromMs - lastMs >= paceOf(earlier).silenceMs) return undefined
+  const silentMs = untilMs - Math.max(fromMs, lastMs)
+  return writesMs.map(ms => (ms <= untilMs ? ms + silentMs : ms))
+}
