@@ -169,7 +169,7 @@ test('after random faults, the mirrors have the committed records at their offse
     t.diagnostic(`affected requests: ${JSON.stringify(Object.fromEntries(affectedRequests))}`)
     ok(affectedRequests.size > 0, "the nodes' requests have not passed the proxies")
     await load.stop()
-    await Promise.all(TOPICS.map(topic => eventually(() => link().must('promote', [topic]), WAIT)))
+    await Promise.all(TOPICS.map(topic => eventually(() => link().promoteAtOnce([topic]), WAIT)))
     await link().waitForStatus(OLD, 'STOPPED')
     await assertProducerExpires()
     await Promise.all(TOPICS.map(assertPromoted))

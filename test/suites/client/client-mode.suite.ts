@@ -200,7 +200,7 @@ describe('client mode', { skip: skipWithout('java') }, () => {
       await there.produce('start-offset', { generate: { count: 50 } })
       // The source's log ends in an offset gap.
       await there.produce('transactions', { transaction: { id: 'last', end: 'abort' }, generate: { count: 9 } })
-      await link().must('promote', PROMOTED)
+      await link().promoteAtOnce(PROMOTED)
       for (const topic of PROMOTED) {
         await waitForStatus(topic, 'STOPPED')
         await assertHoldsExactly(here, topic, await readCommitted(there, topic))

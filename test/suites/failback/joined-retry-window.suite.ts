@@ -1,4 +1,5 @@
 /** Reverse, restore and link deletion while a joined node still leads a stopped mirror for its forwarded producer. */
+
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
@@ -7,6 +8,7 @@ import { writeRaw } from '../../support/forwarding/raw-write.ts'
 import { skipWithout } from '../../support/requirements.ts'
 import { javaOf } from '../../support/scenarios/joined-copies.ts'
 import { type JoinedPeersFixture, startJoinedPeers } from '../../support/scenarios/joined-peers-fixture.ts'
+import { AT_ONCE } from '../../support/scenarios/mirror-link.ts'
 
 const skip = skipWithout('java')
 const REVERSE = 'reverse-and-start-mirror'
@@ -35,7 +37,7 @@ async function openWindow(topic: string, action: string): Promise<void> {
   await fixture.there.createTopic(topic, { partitions: 1 })
   await eventually(() => link.mirror(topic))
   await send(topic, 0)
-  await eventually(() => link.must(action, [topic]))
+  await eventually(() => link.must(action, [topic], AT_ONCE))
   await link.waitForStatus(topic, 'STOPPED')
   await send(topic, 0)
   await send(topic, 1)

@@ -135,7 +135,7 @@ test('the roles change once more, and a node that is killed in between goes on w
   const { east, west } = fixture
   await fill(west, topic, 'more')
   await inSync()
-  await east.link.must('promote', [topic])
+  await east.link.promoteAtOnce([topic])
   await east.link.waitForStatus(topic, 'STOPPED')
   await fill(east, topic, 'back')
   const row = await restored(west)

@@ -350,9 +350,9 @@ for (const mode of modes) {
   test(`${mode}: a promote waits for the cut, and drops nothing`, { skip }, async () => {
     const bank = await open('promote', mode)
     await bank.hide(3)
-    await bank.link.must('promote', [bank.inputs, bank.debits])
+    await bank.link.promoteAtOnce([bank.inputs, bank.debits])
     await bank.link.must('resume', [bank.credits])
-    await bank.link.must('promote', [bank.credits])
+    await bank.link.promoteAtOnce([bank.credits])
     for (const topic of bank.topics) await bank.link.waitForStatus(topic, 'STOPPED')
     await bank.assertResumesAt(5)
     await bank.reports('INACTIVE')

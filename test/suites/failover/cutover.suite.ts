@@ -210,7 +210,7 @@ test('a local commit is kept, and holds up a promote that would rewind its group
   const local = { 'returns-0': [2, null, ''] }
   await syncUntil('refunds', 'CONFLICT', local)
   await inEveryMode(async ({ node, side }) => {
-    await linkOf(node).must('promote', ['returns'])
+    await linkOf(node).promoteAtOnce(['returns'])
     await promoteWaits(node, 'returns', /"refunds" would be rewound/)
     deepStrictEqual(await offsetsAt(side, 'refunds'), local)
     await node.rest.call('POST', '/links/west/groups/refunds:adopt')
@@ -290,7 +290,7 @@ test('a promote waits for an open transaction, and completes after a crash of th
   const properties = { 'transaction.timeout.ms': '600000' }
   await source.produce('invoices', { generate: { count: 5 }, transaction: { id: 'slow', end: 'open' }, properties })
   await inEveryMode(async ({ node }) => {
-    await linkOf(node).must('promote', ['invoices'])
+    await linkOf(node).promoteAtOnce(['invoices'])
     await promoteWaits(node, 'invoices', /transaction/)
     await node.kill()
   })

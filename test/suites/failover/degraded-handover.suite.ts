@@ -11,7 +11,7 @@ import { skipWithout } from '../../support/requirements.ts'
 import { lockstep } from '../../support/scenarios/command-line.ts'
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { isLockstepId, JoinedMirrors } from '../../support/scenarios/joined-mirrors.ts'
-import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { AT_ONCE, MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { AUTHORIZER } from '../../support/security/secured-cluster.ts'
 
 const skip = skipWithout('java')
@@ -112,7 +112,7 @@ test('the first write after STOPPED succeeds although a broker is 4 s behind on 
     metadataHeld = delay(4000).then(() => {
       hasCaughtUp = true
     })
-    await link.must(action, [topic])
+    await link.must(action, [topic], AT_ONCE)
     await link.waitForStatus(topic, 'STOPPED')
     ok(hasCaughtUp, 'the mirror was STOPPED while the broker still had its fence')
     await writeOnce(topic)

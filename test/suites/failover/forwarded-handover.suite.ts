@@ -91,7 +91,7 @@ test('a promote, which adds nothing to the log [forwarded-handover: standalone]'
   const topic = 'promoted'
   await mirrorInWest(fixture, topic)
   const producer = await startProducer(t, topic)
-  await west.link.must('promote', [topic])
+  await west.link.promoteAtOnce([topic])
   await west.link.waitForStatus(topic, 'STOPPED')
   await producer.stop()
   const records = await visibleRecords(west, topic)
@@ -110,7 +110,7 @@ test('a promote that waits for a transaction at the source forwards meanwhile', 
   t.after(() => direct.disconnect())
   const transaction = await direct.transaction()
   await transaction.send({ topic, messages: [{ partition: 0, value: 'aborted' }] })
-  await west.link.must('promote', [topic])
+  await west.link.promoteAtOnce([topic])
   await producer.progress()
   equal((await west.link.describe(topic)).mirror_status, 'PENDING_STOPPED')
   await transaction.abort()

@@ -86,7 +86,7 @@ async function writable(topic: string): Promise<void> {
 
 async function promoted(topic: string, options: TopicOptions = {}): Promise<void> {
   await mirrored(topic, options)
-  await link.must('promote', [topic])
+  await link.promoteAtOnce([topic])
   await writable(topic)
 }
 
@@ -189,7 +189,7 @@ test('a promote resets exactly the colliding ids, and verify ignores the markers
     deepStrictEqual(ids, producers.ids.map(Number))
     match(warnings, /reset markers.*kafka-go/)
   }
-  await link.must('promote', ['promoted'])
+  await link.promoteAtOnce(['promoted'])
   await writable('promoted')
   for (const broker of [1, 2]) {
     const added = await dumpLog(fixture.replica(broker), 'promoted', { fromOffset: PLANTED })

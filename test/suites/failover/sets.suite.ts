@@ -7,7 +7,7 @@ import { BrokerProxy } from '../../support/hostile/broker-proxy.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { ManyPartitions } from '../../support/scenarios/many-partitions.ts'
-import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { AT_ONCE, MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { batchesOnDisk, type Peer } from '../../support/scenarios/peers-fixture.ts'
 
 const plan = { prefix: 'many', topics: 120, partitions: 1 }
@@ -98,7 +98,7 @@ for (const [action, side, status] of [
     await eventually(() => peer.link.must(`${action}?validate_only=true`, everything))
     const run = (): Promise<void> =>
       assertShared(t, peer, async () => {
-        await peer.link.must(action, everything)
+        await peer.link.must(action, everything, action === 'promote' ? AT_ONCE : {})
         await reached(peer, status)
       })
     if (action !== 'reverse-and-start-mirror') return await run()

@@ -208,7 +208,7 @@ proof("a promote removes the fence's DENY, and keeps an operator's under either 
   const link = await site.addLink('denies', {})
   const promote = async (topics: readonly string[]) => {
     await eventually(() => link.must('promote?validate_only=true', topics), { intervalMs: 500 })
-    await link.must('promote', topics)
+    await link.promoteAtOnce(topics)
     for (const topic of topics) await link.waitForStatus(topic, 'STOPPED')
   }
   await Promise.all(all.map(topic => eventually(() => link.mirror(topic), { intervalMs: 500 })))

@@ -201,7 +201,7 @@ test('after random faults, no replica has lost a committed record and the mirror
       deepStrictEqual(placement.foreign_partitions, [])
     })
 
-  await eventually(() => at.must('promote', crashTopics.all))
+  await eventually(() => at.promoteAtOnce(crashTopics.all))
   for (const topic of crashTopics.all) await at.waitForStatus(topic, 'STOPPED')
   await load.checkRecords(here, promises)
   for (const topic of crashTopics.all)

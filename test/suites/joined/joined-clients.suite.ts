@@ -326,7 +326,7 @@ test('a share consumer that subscribed to a mirror stays, and has its first reco
   })
   type Row = readonly [partition: string, offset: number, value: string]
   const taken = send<Row[]>('take', { count: 1, seconds: 120 })
-  await link.must('promote', [TOPIC])
+  await link.promoteAtOnce([TOPIC])
   await link.waitForStatus(TOPIC, 'STOPPED')
   const stoppedMs = performance.now()
   const first = await taken

@@ -77,7 +77,7 @@ test('a link ignores the defaults of an older node in its source, and a promote 
   const link = await MirrorLink.create(standalone, 'from-joined', { bootstrap: node.bootstrap })
   for (const topic of topics) await link.mirror(topic)
   for (const topic of topics) strictEqual(await topicConfigAt(standalone.bootstrap, topic, 'retention.ms'), '-1')
-  await eventually(() => link.must('promote', topics))
+  await eventually(() => link.promoteAtOnce(topics))
   for (const topic of topics) {
     await link.waitForStatus(topic, 'STOPPED')
     const { configs, partitions } = await other.describe(topic)

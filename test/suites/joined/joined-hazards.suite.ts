@@ -127,7 +127,7 @@ test('a promote with a broker down: the other one leads, no producer is taken fo
   // The producer of a rejected write may have received one of the other ids before the node reserved them.
   const resetIds = await overlappingIds()
   ok(heldIds.every(id => resetIds.includes(id)) && resetIds.length < PRODUCERS, `${resetIds}`)
-  await link.must('promote', ['orders'])
+  await link.promoteAtOnce(['orders'])
   await link.waitForStatus('orders', 'STOPPED')
   await eventually(async () => {
     const [placed] = await mirrors.view('orders')

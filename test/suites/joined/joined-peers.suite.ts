@@ -183,7 +183,7 @@ test('a promote waits for all partitions and leaves all to the Java brokers, wit
     group: 'readers',
     offsets,
   })
-  await links[1].must('promote', ['orders'])
+  await links[1].promoteAtOnce(['orders'])
   await links[1].waitForStatus('orders', 'STOPPED')
   // The group has read all of partition 0, so it passes the reset markers.
   const { partitions } = await eventually(() => fixture.here.describe('orders'))

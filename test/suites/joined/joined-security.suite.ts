@@ -269,7 +269,7 @@ test('clients of a listener that the node does not have see neither it nor its m
       authOf('alice'),
     )
   await eventually(async () => deepStrictEqual(await seen(), [[1, 2], 'LISTENER_NOT_FOUND']))
-  await link.must('promote', [later])
+  await link.promoteAtOnce([later])
   await link.waitForStatus(later, 'STOPPED')
   await eventually(async () => deepStrictEqual(await seen(), [[1, 2], 'NONE']))
   const clients = new TopicSide(java, { ...place, auth: authOf('alice') })

@@ -231,7 +231,7 @@ test('a mirror that retention has overtaken is promoted, although no record foll
   await there.deleteRecords('overtaken', { 0: 404 })
   await own.must('resume', ['overtaken'])
   await eventually(async () => strictEqual((await here.describe('overtaken')).partitions[0]?.highWatermark, 404))
-  await own.must('promote', ['overtaken'])
+  await own.promoteAtOnce(['overtaken'])
   await own.waitForStatus('overtaken', 'STOPPED')
   strictEqual(await readByKcat(here, 'overtaken'), kept)
   await here.produce('overtaken', { records: [{ value: 'new' }] })

@@ -149,7 +149,7 @@ describe('side by side', { skip, concurrency: true }, () => {
     await t.test('afterwards, the shares survive restarts, and a promote finds the new owners', async () => {
       await underLoad(site, () => restartInTurn(nodes, [4, 4, 4]))
       const link = MirrorLink.of(nodes[2], 'west')
-      await link.must('promote', site.topics)
+      await link.promoteAtOnce(site.topics)
       for (const topic of site.topics) await link.waitForStatus(topic, 'STOPPED')
     })
   })

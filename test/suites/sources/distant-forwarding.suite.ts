@@ -79,7 +79,7 @@ test('through a restart of the source, a kill of the node, and a pause', { skip 
 })
 
 test('through a promote', { skip }, async () => {
-  await link.must('promote', [TOPIC])
+  await link.promoteAtOnce([TOPIC])
   await link.waitForStatus(TOPIC, 'STOPPED')
   await load.check()
 })

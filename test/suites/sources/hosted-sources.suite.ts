@@ -133,7 +133,7 @@ test('without OffsetForLeaderEpoch, a mirror is paused, resumed, verified and pr
   await links.assertFlowing('limited')
   const verified = await lockstep(links.node, ['verify', 'limited', '--link', 'limited'])
   strictEqual(verified.status, 0, verified.stdout + verified.stderr)
-  await link.must('promote', ['limited'])
+  await link.promoteAtOnce(['limited'])
   await link.waitForStatus('limited', 'STOPPED')
   deepStrictEqual(proxy.forbidden, [])
 })

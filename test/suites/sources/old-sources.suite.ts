@@ -116,7 +116,7 @@ async function comeBack({ cluster, sides }: Fixture): Promise<void> {
 }
 
 async function promote({ link, sides }: Fixture): Promise<void> {
-  await link.must('promote', ['deleted-before'])
+  await link.promoteAtOnce(['deleted-before'])
   await link.waitForStatus('deleted-before', 'STOPPED')
   const end = (await sides.source.describe('deleted-before')).partitions[0]?.highWatermark
   strictEqual((await sides.mirror.describe('deleted-before')).partitions[0]?.highWatermark, end)

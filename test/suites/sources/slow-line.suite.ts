@@ -195,7 +195,7 @@ test('a live mirror catches up with delete.retention.ms=100, and reports the key
   }
   await caughtUp(30_000)
   const link = MirrorLink.of(node, 'far')
-  await link.must('promote', [topic])
+  await link.promoteAtOnce([topic])
   await link.waitForStatus(topic, 'STOPPED')
   const [expected, actual] = [await values(there), await values(here)]
   deepEqual(new Map([...actual].filter(([key]) => expected.has(key))), expected)

@@ -146,7 +146,7 @@ test('a source that hides what is newer than Kafka 2.1 is mirrored, followed and
     match(offsets, /veiled-1[^}]*\b11\b/)
   })
   await assertEqualTopics(sides(), 'veiled')
-  await old.must('promote', ['veiled'])
+  await old.promoteAtOnce(['veiled'])
   await old.waitForStatus('veiled', 'STOPPED')
   const ends = async (side: TopicSide) =>
     (await side.describe('veiled')).partitions.map(partition => partition.highWatermark)

@@ -13,7 +13,7 @@ import { startJoinedNode } from '../../support/kafka/joined-node.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
-import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { AT_ONCE, MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { TopicSide } from '../../support/scenarios/topic-side.ts'
 
 const skip = skipWithout('java')
@@ -142,7 +142,7 @@ test('a stop leaves the synced ACLs in force, without another ACL sync', { skip 
   inBothModes(async destination => {
     const { link, action } = destination
     await link.alter({ 'acl.sync.enable': 'false' })
-    await link.must(action, STOPPED)
+    await link.must(action, STOPPED, AT_ONCE)
     for (const topic of STOPPED) await link.waitForStatus(topic, 'STOPPED')
     await applicationWorks(destination)
     await link.alter(configs)

@@ -93,7 +93,7 @@ test('every client goes on at the mirror after a promote, without a loss and wit
         read.get(group)?.length,
       )
     })
-  await link.must('promote', [topic])
+  await link.promoteAtOnce([topic])
   await link.waitForStatus(topic, 'STOPPED')
   await assertHandedOver(fixture, topic)
   for (const reader of readers) {

@@ -69,7 +69,7 @@ test('a share group with lag 0 runs no job again after a promote, which an unsel
     match(row?.error_message ?? '', /could skip records: billing\..*--accept GROUPS_NOT_SELECTED/)
   }, WAIT)
   await there.call('admin-groups', { op: 'delete', groups: ['billing'] })
-  await eventually(() => link.must('promote', ['mails']), WAIT)
+  await eventually(() => link.promoteAtOnce(['mails']), WAIT)
   await link.waitForStatus('mails', 'STOPPED')
   await site.side.produce('mails', { records: [{ value: 'new' }] })
   const jobs = await site.side.call<string[]>('share-consume', { group: 'workers-mails', topic: 'mails', count: 1 })

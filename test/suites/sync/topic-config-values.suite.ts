@@ -69,7 +69,7 @@ function mirror(name: string, bootstrap: string, topics: readonly string[]): Pro
 }
 
 async function promote(links: readonly MirrorLink[], topics: readonly string[]): Promise<void> {
-  for (const link of links) await eventually(() => link.must('promote', topics))
+  for (const link of links) await eventually(() => link.promoteAtOnce(topics))
   for (const link of links) for (const topic of topics) await link.waitForStatus(topic, 'STOPPED')
 }
 

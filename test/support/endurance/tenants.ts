@@ -39,7 +39,7 @@ export async function removeTenant(site: Site, tenant: number): Promise<void> {
   await there.call('admin-security', { op: 'delete-acls', filters: [acl] })
   await awaitAcls(0)
   if (tenant % 2 === 1) {
-    await link.must('promote', [name])
+    await link.promoteAtOnce([name])
     await eventually(() => link.waitForStatus(name, 'STOPPED'), PATIENT)
   }
   deepStrictEqual(await there.call('admin-groups', { op: 'delete', groups: [name] }), { [name]: 'ok' })

@@ -169,7 +169,7 @@ async function mirror(
 }
 
 async function promote(link: MirrorLink, topics: readonly string[]): Promise<void> {
-  await link.must('promote', topics)
+  await link.promoteAtOnce(topics)
   for (const topic of topics) await link.waitForStatus(topic, 'STOPPED')
 }
 

@@ -2,7 +2,6 @@
 import { strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
-import { RestError } from '../rest-client.ts'
 
 /** A mirror as REST shows it (KafkaMirrorData); only what scenarios look at. */
 export interface MirrorData {
@@ -72,6 +71,11 @@ export interface Remote {
 /** Properties by name. */
 type Configs = Readonly<Record<string, string>>
 
+type Selection = readonly string[] | { readonly pattern: string }
+
+/** The option of `promoteAtOnce`, for a scenario that tries several actions. The others ignore it. */
+export const AT_ONCE = { accept: ['SOURCE_WRITES'] } as const
+
 const entriesOf = (configs: Configs) => Object.entries(configs).map(([name, value]) => ({ name, value }))
 
 /** A link that exists on the node. */
@@ -139,11 +143,7 @@ export class MirrorLink {
   }
 
   /** A verb on the named mirrors, or on those that match; a refused topic is a row. */
-  async tryAlter(
-    action: string,
-    which: readonly string[] | { readonly pattern: string },
-    options: object = {},
-  ): Promise<AlterMirrorRow[]> {
+  async tryAlter(action: string, which: Selection, options: object = {}): Promise<AlterMirrorRow[]> {
     const topics = 'pattern' in which ? { mirror_topic_name_pattern: which.pattern } : { mirror_topic_names: which }
     const body = { ...topics, ...options }
     const response = await this.#node.rest.call('POST', `/links/${this.name}/mirrors:${action}`, body)
@@ -161,22 +161,16 @@ export class MirrorLink {
     return (response as { readonly data: AlterMirrorRow[] }).data[0]
   }
 
-  /**
-   * Like `tryAlter`, and throws when a row has an error. A scenario controls its producers, so its promote neither waits
-   * for them nor blocks them. `tryAlter` sends a promote with the node's defaults.
-   */
-  async must(action: string, which: readonly string[] | { readonly pattern: string }): Promise<AlterMirrorRow[]> {
-    const rows = action === 'promote' ? await this.#promoteNow(which) : await this.tryAlter(action, which)
+  /** Like `tryAlter`, and throws when a row has an error. */
+  async must(action: string, which: Selection, options: object = {}): Promise<AlterMirrorRow[]> {
+    const rows = await this.tryAlter(action, which, options)
     for (const row of rows) strictEqual(row.error_code ?? 0, 0, `${row.mirror_topic_name}: ${row.error_message}`)
     return rows
   }
 
-  #promoteNow(which: readonly string[] | { readonly pattern: string }): Promise<AlterMirrorRow[]> {
-    return this.tryAlter('promote', which, { accept: ['SOURCE_WRITES'] }).catch(error => {
-      // In the upgrade tests, a link coordinator from before 0.7.0 refuses the field. It never waits for producers.
-      if (error instanceof RestError && error.response.status === 400) return this.tryAlter('promote', which)
-      throw error
-    })
+  /** For a scenario that controls its producers. The node neither waits for them nor blocks them. */
+  promoteAtOnce(which: Selection): Promise<AlterMirrorRow[]> {
+    return this.must('promote', which, AT_ONCE)
   }
 
   /** Fails topics over, and waits until they are STOPPED; throws when a row has an error. */

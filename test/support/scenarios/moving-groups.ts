@@ -283,7 +283,7 @@ async function pendingCommit(links: GroupLink, outEnd: number): Promise<void> {
   const offsets = await Promise.all(['moving-done', 'moving-job'].map(group => offsetOf(here, group, 'moving-out-0')))
   deepStrictEqual(offsets, [end, 4])
 
-  await link.must('promote', ['moving-in'])
+  await link.promoteAtOnce(['moving-in'])
   await eventually(async () => {
     const path = `/links/${link.name}/mirrors/moving-in?include_state_transition_errors=true`
     match(JSON.stringify(await site.node.rest.call('GET', path)), /moving-job: its last commit in moving-in-0/)
@@ -326,7 +326,7 @@ export async function shareGroupsMove(site: GroupSite): Promise<void> {
   await links.shows(groupId, /^CONFLICT: .*offset 1.*adopt/)
   await links.post(groupId, 'adopt')
   await isRestored()
-  await links.link.must('promote', [topic])
+  await links.link.promoteAtOnce([topic])
   await links.link.waitForStatus(topic, 'STOPPED')
   deepStrictEqual(await here.call('share-consume', { group: groupId, topic, count: 1 }), ['14 last'])
 }

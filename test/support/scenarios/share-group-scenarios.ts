@@ -1,5 +1,6 @@
 // Share groups of a real Kafka continue on the mirror cluster: their start offsets follow, and when the mirror has
 // stopped a Java share consumer begins there; the suites of share groups run them.
+
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { eventually } from '../eventually.ts'
@@ -11,6 +12,7 @@ import { oneByOne } from './directory-content.ts'
 import { waitUntilInSync } from './equality.ts'
 import { fromEarliest } from './from-earliest.ts'
 import { type MirrorFixture, startMirrorFixture } from './mirror-fixture.ts'
+import { AT_ONCE } from './mirror-link.ts'
 import { groupSiteOf, shareGroupsMove } from './moving-groups.ts'
 import type { TopicSide } from './topic-side.ts'
 
@@ -160,7 +162,7 @@ export function shareGroupScenarios({ destination, stop }: ShareGroupScenarios):
       await awaitRecoveryPoint(fixture.node.rest, link.name)
       await cluster.node(1).kill()
     }
-    await link.must(stop, [topic])
+    await link.must(stop, [topic], AT_ONCE)
     await link.waitForStatus(topic, 'STOPPED')
     deepStrictEqual(await startsAt(sides.mirror, 'workers'), { 'jobs-0': start })
     await produce(sides.mirror, 14, 16)

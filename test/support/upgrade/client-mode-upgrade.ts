@@ -1,4 +1,5 @@
 /** Replaces two nodes of client mode one at a time. All their state is in the destination, except the secret key. */
+
 import { deepStrictEqual, doesNotMatch, ok, rejects, strictEqual } from 'node:assert/strict'
 import { repositoryRoot } from '../cache.ts'
 import { APPLICATION_PERMISSIONS, clientNodeProperties, NODE_PERMISSIONS } from '../client-mode/client-fixture.ts'
@@ -18,6 +19,7 @@ import { writeSecretKey } from '../security/secret-key-file.ts'
 import { allow } from '../security/secured-cluster.ts'
 import { DatedFillers } from './dated-fillers.ts'
 import { isBefore, type Release } from './previous-release.ts'
+import { promoteAtOnce } from './promote-at-once.ts'
 import { missingFrom, servedSurface } from './public-surface.ts'
 import { StoredRecoveryPoint } from './stored-recovery-point.ts'
 
@@ -89,7 +91,7 @@ async function assertOperable(site: Site, node: LockstepNode): Promise<void> {
   await transact(there, 'paused')
   await link.must('resume', ['paused'])
   const mirrors = ['active', 'paused', 'filling']
-  await eventually(() => link.must('promote', mirrors), WAIT)
+  await eventually(() => promoteAtOnce(link, mirrors), WAIT)
   for (const topic of mirrors) await link.waitForStatus(topic, 'STOPPED')
   for (const topic of [...mirrors, 'promoted']) {
     await assertMirrored(site, topic)
@@ -152,7 +154,7 @@ async function populate(site: Site, node: LockstepNode): Promise<void> {
   for (const topic of TOPICS) await link.mirror(topic)
   for (const topic of TOPICS) await assertMirrored(site, topic)
   await link.must('pause', ['paused'])
-  await link.must('promote', ['promoted'])
+  await promoteAtOnce(link, ['promoted'])
   await link.waitForStatus('promoted', 'STOPPED')
 }
 

@@ -15,6 +15,7 @@ import type { Opened } from '../opened.ts'
 import { breakConnection } from '../scenarios/broken-connection.ts'
 import { type MirrorData, MirrorLink } from '../scenarios/mirror-link.ts'
 import { passwordLinkConfigs, passwordListener } from '../security/password-source.ts'
+import { promoteAtOnce } from './promote-at-once.ts'
 
 /** By link and topic. */
 const STATUSES = {
@@ -143,8 +144,8 @@ export class Deployment {
     for (const topic of TOPICS) await this.#assertMirrored(topic)
     const main = MirrorLink.of(node, 'main')
     await main.must('pause', ['paused'])
-    await eventually(() => main.must('promote', ['promoted']))
-    await eventually(() => main.must('promote', ['promoting']))
+    await eventually(() => promoteAtOnce(main, ['promoted']))
+    await eventually(() => promoteAtOnce(main, ['promoting']))
     await main.failOver(['failed-over'])
     await source.admin.deleteTopics({ topics: ['failed'] })
     await source.admin.createTopics({ topics: [{ topic: 'failed', numPartitions: PARTITIONS.length }] })

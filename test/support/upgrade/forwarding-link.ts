@@ -1,4 +1,5 @@
 /** A link of two joined nodes whose forwarded Java producers keep running through a rolling upgrade. */
+
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import { ForwardingLoad, PARTITIONS, readNumbered } from '../forwarding/forwarding-load.ts'
@@ -9,6 +10,7 @@ import type { Opened } from '../opened.ts'
 import { lockstep } from '../scenarios/command-line.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { TopicSide } from '../scenarios/topic-side.ts'
+import { promoteAtOnce } from './promote-at-once.ts'
 
 /** Named after the stage of the upgrade at which they stop. */
 const TOPICS = ['promoted-before', 'promoted-during', 'cut-over-after'] as const
@@ -62,7 +64,7 @@ export class ForwardingLink {
 
   async promote(topic: Topic): Promise<void> {
     const { link } = this.#parts
-    await eventually(() => link.must('promote', [topic]), WAIT)
+    await eventually(() => promoteAtOnce(link, [topic]), WAIT)
     await link.waitForStatus(topic, 'STOPPED')
     this.#mirrors.delete(topic)
   }

@@ -2,6 +2,7 @@
  * Upgrades both standalone sides of a bidirectional link that forwards. The older release has promoted one topic,
  * failed over and restored another with an exported tail, and still mirrors a third.
  */
+
 import { deepStrictEqual, strictEqual } from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
 import { writeRaw } from '../forwarding/raw-write.ts'
@@ -11,6 +12,7 @@ import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { batchesOnDisk, createTopic, type Peer, valuesOf } from '../scenarios/peers-fixture.ts'
 import { verifyMirrors } from '../scenarios/verification.ts'
 import { type Release, startUpgraded } from './previous-release.ts'
+import { promoteAtOnce } from './promote-at-once.ts'
 import { exportTails } from './stored-files.ts'
 
 const TOPICS = ['active', 'promoted', 'restored']
@@ -30,7 +32,7 @@ export async function assertPeersUpgrade(opened: Opened, root: string, release: 
     await west.link.mirror(topic)
     for (const sequence of SENT) await send(west, topic, sequence)
   }
-  await west.link.must('promote', ['promoted'])
+  await promoteAtOnce(west.link, ['promoted'])
   await west.link.waitForStatus('promoted', 'STOPPED')
   await west.link.failOver(['restored'])
   await exportTails(east, 'restored')
@@ -48,7 +50,7 @@ export async function assertPeersUpgrade(opened: Opened, root: string, release: 
   await east.node.kill()
   await startUpgraded(east.node)
 
-  await eventually(() => west.link.must('promote', ['active']))
+  await eventually(() => promoteAtOnce(west.link, ['active']))
   await west.link.waitForStatus('active', 'STOPPED')
   await assertRetriesRecognized(west, 'active', { withOffsets: true })
   await assertContinues(west, 'active')
