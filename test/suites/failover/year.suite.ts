@@ -1,6 +1,6 @@
 /**
  * A year of a standby: random events of a company's calendar, with a drill, a disaster and a failback after every few.
- * CONTRIBUTING.md lists the environment variables.
+ * A careless operator ends it. CONTRIBUTING.md lists the environment variables.
  */
 import { deepEqual, ok } from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -16,6 +16,7 @@ import { skipWithout } from '../../support/requirements.ts'
 import { chosenRounds, integerBelow } from '../../support/scenarios/chance.ts'
 import { NEWEST_RELEASE, type Release, skipWithoutHistory } from '../../support/upgrade/previous-release.ts'
 import { CALENDAR, type EventName, KINDS, upgrade } from '../../support/year/calendar.ts'
+import { carelessDay } from '../../support/year/careless.ts'
 import { Company } from '../../support/year/company.ts'
 import { disaster, drillUntilPassed, failBack } from '../../support/year/operator.ts'
 
@@ -67,6 +68,7 @@ test(`a drill that passes means that the failover works, with seed ${seed} [dril
     await failBack(company)
   }
   await drillUntilPassed(company)
+  if (LOCKSTEP_EVENTS === undefined && !company.runsRelease) await carelessDay(company, random)
   deepEqual(company.violations, [])
   ok(company.setResults.length === 0 || company.setResults.includes(true), 'every failover of the set has fallen back')
   await opened.close()

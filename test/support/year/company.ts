@@ -212,6 +212,7 @@ export class Company {
   }
 }
 
-const linksFileOf = ({ name }: Region): string => `dr/failback/${name === 'west' ? 'destination' : 'source'}-links.yaml`
+export const linksFileOf = ({ name }: Region): string =>
+  `dr/failback/${name === 'west' ? 'destination' : 'source'}-links.yaml`
 
 export const applyOf = (region: Region): string => `apply -f ${linksFileOf(region)}`

@@ -41,7 +41,7 @@ export async function judgeOffsets(
 }
 
 /** The offset of each value. */
-async function contentsOf({ admin }: Region, topic: string): Promise<Map<string, number>> {
+export async function contentsOf({ admin }: Region, topic: string): Promise<Map<string, number>> {
   const partitions = await admin.consume(topic, COMMITTED)
   return new Map(
     Object.values(partitions).flatMap(({ records }) => records.map(row => [String(row[7]), row[0]] as const)),
