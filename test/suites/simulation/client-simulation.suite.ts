@@ -1,4 +1,4 @@
-/** Nodes of client mode and two brokers in memory, under faults and operator actions: one way, and back and forth. */
+/** Nodes of client mode and two brokers in memory: one way, back and forth, and under a careless operator. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { simulateClient } from '../../support/simulation/client/simulate-client.ts'
@@ -58,5 +58,20 @@ testHistories('two sites switch back and forth, and lose no record that is not e
     'markers behind a fence',
     'interruptions',
     'HEALTHY reports',
+  ],
+})
+
+testHistories('a careless operator loses no record, and no group skips one', 'careless', {
+  kept: [1, 4, 8, 10, 16, 26, 36],
+  exercises: [
+    'moves',
+    'remedies',
+    'offers to accept a loss',
+    'records that only an export has',
+    'expired records',
+    'lostSites',
+    'emptyCoordinators',
+    'hiddenResources',
+    'lost disks',
   ],
 })

@@ -126,6 +126,9 @@ export const REMEDIES: readonly (CommandLine & { readonly isAtPeer?: true })[] =
   FAILOVER,
   { line: 'cutover --force --abort', isAtPeer: true },
   { line: 'cutover TOPIC --force --unblock', isAtPeer: true },
+  // A cutover that is promoting keeps its write block until its mirrors have stopped.
+  { line: 'mirror failover --pattern=.* --force', means: 'failover', isAtPeer: true },
+  { line: 'cutover TOPIC --force --unblock', isAtPeer: true },
   // The topics of a consistency set fail over only together.
   { line: 'mirror failover --pattern=.* --force', means: 'failover' },
   // The old source of an unfinished reverse must first become a mirror.

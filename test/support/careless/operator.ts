@@ -83,7 +83,8 @@ export class CarelessOperator {
     const peer = this.#desk.clusters.find(other => other !== cluster) ?? cluster
     for (const remedy of REMEDIES) {
       const { code } = await this.#insist(remedy, remedy.isAtPeer ? peer : cluster, topic, 1)
-      if (await isWritable(code === 0 && remedy.means === 'failover' ? FAILOVER_MS : 2000)) return true
+      if (await isWritable(code === 0 && remedy.means === 'failover' && !remedy.isAtPeer ? FAILOVER_MS : 3000))
+        return true
     }
     return false
   }

@@ -238,6 +238,10 @@ class History {
   async #remedy(topic: Topic, copy: Copy): Promise<boolean> {
     const isDone = (): boolean => copy.topicId === undefined || topic.isUsable(copy)
     if (isDone()) return true
+    for (const each of topic.copies) {
+      const view = each.viewAt(each.site.coordinator)
+      if (view) this.#sites.note(`${each} is ${view.status}: ${view.reason}`)
+    }
     const cluster = this.#clusters.get(copy.site) as Cluster
     const remedies = this.#operator.makeWritable(cluster, topic.name, ms => this.#passFor(ms, isDone))
     await this.#await(remedies)
