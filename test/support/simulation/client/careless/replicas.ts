@@ -22,8 +22,8 @@ export function imitateReplicas({ controller, broker }: TestNode): ReadonlyMap<U
       return { ...result, replicationFactor }
     })
   }
-  const handle = broker.handle.bind(broker)
-  broker.handle = async (request, client) => {
+  const { handle } = broker
+  const withReplicas: typeof handle = async (request, client) => {
     const chunks = await handle(request, client)
     if (!chunks || request.apiKey !== MetadataApi.key) return chunks
     const response = MetadataApi.response.decode(Buffer.concat(chunks), request.apiVersion)
@@ -33,5 +33,6 @@ export function imitateReplicas({ controller, broker }: TestNode): ReadonlyMap<U
     })
     return [MetadataApi.response.encode({ ...response, topics }, request.apiVersion)]
   }
+  Object.assign(broker, { handle: withReplicas })
   return factors
 }
