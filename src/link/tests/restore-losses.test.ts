@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { exportOf, failedOver, idOf, restore } from '../fakes/diverged-peers.ts'
 import { batchAt } from '../fakes/engine-fixture.ts'
-import type { PeerFixture } from '../fakes/peer-clusters.ts'
+import type { PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { mirroredPeers, responded, runAction, writable } from '../fakes/reversed-peers.ts'
 import { MirrorChanges } from '../state/mirror-changes.ts'
 
@@ -56,6 +56,27 @@ test('the side that has taken over last is restored only on purpose, and either 
     await fixture.pass(2000)
     deepEqual([restored.status('orders'), restored.exports.at(-1)?.bytes], ['ACTIVE', tail])
   }
+})
+
+test('a clock that is behind does not hide which side has taken over last', async t => {
+  const fixture = await mirroredPeers()
+  t.after(() => fixture.stop())
+  const { east, west, clock } = fixture
+  const nowMs = clock.nowMs.bind(clock)
+  const ahead = t.mock.method(clock, 'nowMs', () => nowMs() + 600_000)
+  await responded(fixture, runAction(west, 'failover'))
+  ahead.mock.restore()
+  await fixture.pass(2000)
+  await responded(fixture, runAction(east, 'truncate-and-restore'))
+  await fixture.pass(2000)
+  loseWest(fixture)
+  await fixture.pass(20_000, 5000)
+  await responded(fixture, runAction(east, 'failover'))
+  west.asSource.failure = undefined
+  await fixture.pass(20_000, 5000)
+  const lossAt = async (side: PeerCluster) =>
+    (await responded(fixture, runAction(side, 'truncate-and-restore', { validateOnly: true })))?.lossCode
+  deepEqual([await lossAt(east), await lossAt(west)], ['PRIMARY_RESTORED', undefined])
 })
 
 test('a node that cannot export truncates only if the request names the loss', async t => {

@@ -1,6 +1,5 @@
 /** Where a mirror partition ends when it stops; recorded by stop-mirror and by the decision of a promote. */
 
-import type { Clock } from '../../../core/async/clock.ts'
 import type { PartitionReport } from '../../api/node-api.ts'
 import { type FinalLog, type OpenTransaction, resumeOffset } from '../../ports/index.ts'
 import type { DesiredState } from '../../state/desired-state.ts'
@@ -21,9 +20,10 @@ export function abortsOf(
 
 /** What a stop at this moment would record for one partition. */
 export function stopPointOf(
-  { desired, clock }: { readonly desired: DesiredState; readonly clock: Clock },
+  { desired }: { readonly desired: DesiredState },
   record: MirrorRecord,
   of: FinalLog & {
+    readonly timeMs: number
     readonly foreignOffset?: number | undefined
     /** The leader's report on the partition, if there is one. */
     readonly report: PartitionReport | undefined
@@ -43,7 +43,7 @@ export function stopPointOf(
     // A log that was never fetched gets its start offset during the stop.
     logStartOffset: Math.max(log.state().logStartOffset, record.startOffsets[partition] ?? 0),
     lastSourceEpoch: rangesBelow(ranges, stopOffset).at(-1)?.epoch,
-    timeMs: clock.nowMs(),
+    timeMs: of.timeMs,
     lastSourceFetchOffset: report?.lastSourceFetchOffset ?? -1,
     lag: sourceEnd === undefined ? undefined : Math.max(0, sourceEnd - stopOffset),
     ...abortsOf(log.openTransactions()),

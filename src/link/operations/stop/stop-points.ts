@@ -12,7 +12,7 @@ import { disturbedPartitions, type MirrorRecord, type StopPointRecord } from '..
 import { partitionReportOf } from '../../views/lag-view.ts'
 import { splitWritersOf } from './split-transactions.ts'
 
-type Context = EndingParts & Pick<OperationContext, 'nodes' | 'runtime'>
+type Context = Omit<EndingParts, 'runtime'> & Pick<OperationContext, 'nodes' | 'runtime'>
 
 /**
  * Stop points recorded before a crash are kept. Nothing was mirrored since, but the log may have gained markers. Only a
@@ -43,6 +43,16 @@ export async function recordStopPoints(context: Context, id: MirrorId, logs: rea
   })
 }
 
+/**
+ * The side with the later stop is the primary, and a failback removes the new records of the other side. A stop is
+ * therefore dated after the source's own last stop, even if this cluster's clock is behind.
+ */
+function stopTimeMs({ runtime, clock }: Context, { linkId, sourceTopicId }: MirrorRecord): number {
+  const view = runtime(linkId)?.status?.latest
+  const points = view && 'contents' in view ? view.contents?.stopPoints(sourceTopicId) : undefined
+  return Math.max(clock.nowMs(), ...(points ?? []).map(({ timeMs }) => timeMs + 1))
+}
+
 /** What a stop at this moment would record, in the order of `logs`. */
 export function stopPointsOf(
   context: Context,
@@ -51,13 +61,14 @@ export function stopPointsOf(
   failover?: { readonly recovery: RecoveryChoice | undefined; readonly isPreview?: boolean },
 ): Promise<StopPointRecord[]> {
   const disturbed = new Set(disturbedPartitions(record))
+  const timeMs = stopTimeMs(context, record)
   return mapAll(logs, async final => {
     // A failed read must not block a failover. The stop offset is then too high, which a restore detects by CRC.
     const foreignOffset = disturbed.has(final.partition)
       ? await firstForeignOffset(context.desired, record, final).catch(() => undefined)
       : undefined
     const report = partitionReportOf(context, record, final.partition, { withWriters: failover !== undefined })
-    const point = stopPointOf(context, record, { ...final, foreignOffset, report })
+    const point = stopPointOf(context, record, { ...final, foreignOffset, report, timeMs })
     if (!failover) return point
     const planned = record.failover?.partitions[final.partition]
     const of = { log: final.log, report, planned, pointMs: failover.recovery?.pointMs, partitions: logs.length }
