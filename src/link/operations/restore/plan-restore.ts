@@ -29,7 +29,7 @@ import { type OperationContext, querySource, requireRunning } from '../../runtim
 import { takeoverOf } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { TruncationRecord } from '../../state/records/mirror-record.ts'
-import { historyEndOf } from '../../tasks/reversal/kept-history.ts'
+import { hasHistory, historyEndOf } from '../../tasks/reversal/kept-history.ts'
 import { type ComparedPartition, planRecopy, retentionLimitsOf } from './plan-recopy.ts'
 import { recordedEnds } from './recorded-ends.ts'
 import { hasManualWriteBlock } from './replace-write-block.ts'
@@ -170,26 +170,23 @@ export async function planRestore(
     const ageMs = Math.max(0, context.clock.nowMs() - lastWriteMs)
     const isWritten = isUnfenced && ofPeer !== undefined && lastWriteMs > ofPeer.stateTimeMs && ageMs < RECENT_MS
     warnings.push(...coded('STILL_WRITTEN', isWritten && stillWritten(ageMs)))
+    const histories = partitions.map(({ partition, logStartOffset, remote }) => ({
+      logStartOffset,
+      sourceStart: remote.earliest,
+      point: limits.peerPoints.get(partition),
+      knownEnd: own?.topicId === topic.topicId ? own.historyEnds?.[partition] : undefined,
+    }))
     const plan = {
       topic,
       sourceTopic,
       chain,
       replacesDeny,
       tookOverLast: limits.tookOverLast,
-      hasHistory: partitions.some(
-        ({ partition, logStartOffset }) => logStartOffset < (limits.peerPoints.get(partition)?.logStartOffset ?? 0),
-      ),
+      hasHistory: histories.some(hasHistory),
       partitions,
       truncations: partitions.map(({ truncation }) => truncation),
       rebatchedEnds: rebatches ? partitions.map(({ rebatchedEnd }) => rebatchedEnd) : [],
-      historyEnds: partitions.map(({ partition, logStartOffset, remote }) =>
-        historyEndOf({
-          logStartOffset,
-          sourceStart: remote.earliest,
-          point: limits.peerPoints.get(partition),
-          knownEnd: own?.topicId === topic.topicId ? own.historyEnds?.[partition] : undefined,
-        }),
-      ),
+      historyEnds: histories.map(historyEndOf),
     }
     const [first, ...others] = partitions.filter(({ divergence }) => divergence !== undefined)
     const resumes = !first && !hasHangingTransaction

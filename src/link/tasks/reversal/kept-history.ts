@@ -16,13 +16,17 @@ export interface HistoryFacts {
   readonly knownEnd: number | undefined
 }
 
-/**
- * The value of `MirrorRecord.historyEnds` for one partition. What the new source has deleted since it became writable
- * is no history. A stop point of release 0.6.0 does not show that, so all that the source lacks is then kept.
- */
-export function historyEndOf({ logStartOffset, sourceStart, point, knownEnd = 0 }: HistoryFacts): number {
-  const end = point && !point.ofSource ? (point.logStartOffset ?? sourceStart) : knownEnd
-  return end > logStartOffset && end >= sourceStart ? end : 0
+/** Where the new source began when it became writable. A stop point of release 0.6.0 does not show that. */
+const firstOfSource = ({ sourceStart, point, knownEnd = 0 }: HistoryFacts): number =>
+  point && !point.ofSource ? (point.logStartOffset ?? sourceStart) : knownEnd
+
+/** True if the new source lacked the first records of this partition when it became writable. */
+export const hasHistory = (facts: HistoryFacts): boolean => firstOfSource(facts) > facts.logStartOffset
+
+/** The value of `MirrorRecord.historyEnds` for one partition. A later deletion at the new source ends the history. */
+export function historyEndOf(facts: HistoryFacts): number {
+  const end = firstOfSource(facts)
+  return hasHistory(facts) && end >= facts.sourceStart ? end : 0
 }
 
 export function withHistoryEnds({ historyEnds: _, ...record }: MirrorRecord, ends: readonly number[]): MirrorRecord {
