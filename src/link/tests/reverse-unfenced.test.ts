@@ -16,7 +16,7 @@ function produce({ east, clock }: PeerFixture, topic: string): void {
 }
 
 /** The east is in client mode. A producer has just written its third record to `orders`. */
-async function slowlyWritten(t: TestContext, weakness: string | undefined): Promise<PeerFixture> {
+async function slowlyWritten(t: TestContext, weakness: string | undefined, ofCluster?: string): Promise<PeerFixture> {
   const fixture = await mirroredPeers(['orders', 'payments'])
   t.after(() => fixture.stop())
   const { cluster } = fixture.east
@@ -24,6 +24,9 @@ async function slowlyWritten(t: TestContext, weakness: string | undefined): Prom
   cluster.openProducers = new Set()
   const { of } = cluster.fence
   cluster.fence.of = process => Object.assign(of.call(cluster.fence, process), { weakness: () => weakness })
+  const { destination } = cluster
+  cluster.destination = process =>
+    Object.assign(destination.call(cluster, process), { reverseLimits: () => ({ weakness: ofCluster }) })
   await fixture.east.start()
   for (let count = 0; count < 3; count++) {
     await fixture.pass(INTERVAL_MS, 1000)
@@ -49,6 +52,15 @@ test('a reverse waits, with the reason, until a slow producer that no fence stop
   match(west.engine.describeMirror('twin', 'orders').reason ?? '', /^stop the producers.*intervals of up to 1\d s/)
   await fixture.pass(30_000)
   deepEqual([...states(fixture), west.end('orders', 1)], ['STOPPED', 'ACTIVE', 11])
+})
+
+test('a reverse also waits if only the remote cluster, and not its topic, is published as unfenced', async t => {
+  const fixture = await slowlyWritten(t, undefined, 'the cluster has no authorizer')
+  await reverse(fixture)
+  await fixture.pass(INTERVAL_MS)
+  equal(fixture.west.isWritable('orders'), false)
+  await fixture.pass(30_000)
+  deepEqual(states(fixture), ['STOPPED', 'ACTIVE'])
 })
 
 test('a reverse does not wait for the producers that a fence stops', async t => {

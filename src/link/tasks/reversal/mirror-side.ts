@@ -59,7 +59,8 @@ export async function unstoppedProducer(
   contents: StatusContents,
   record: MirrorRecord,
 ): Promise<string | undefined> {
-  if (!peerReversal(contents, record)?.isUnfenced) return undefined
+  const reversal = peerReversal(contents, record)
+  if (!reversal || (!reversal.isUnfenced && contents.cluster?.fenceWeakness === undefined)) return undefined
   const producer = await activity.recentProducer(record, source)
   return producer && `stop the producers, because the remote cluster cannot block them: ${producer}`
 }
