@@ -64,7 +64,8 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
   const pair = await findPair(context, options, { isEnough: ({ silent }) => silent.length === 0 })
   if (pair.sides[0].link.link_mode !== 'BIDIRECTIONAL')
     throw new Error(
-      `link "${pair.name}" is one-way. Delete the topics at the old primary, and plan a link the other way`,
+      `link "${pair.name}" is one-way, so it has no failback. After a failover, recover the stranded records of the ` +
+        'old primary before you delete its topics. Then plan a link the other way',
     )
   const halves = await Promise.all(pair.sides.map(side => halfOf(side)))
   const { side, mirrors } = returnedOf(pair, halves, options.standby)

@@ -251,7 +251,7 @@ test('a foreign record before a batch fails the mirror with both offsets', async
   await fixture.caughtUp(node)
   assert.match(
     fixture.failures.get(0) ?? '',
-    /^the source's offsets 2 to 3 were appended at offset 3, because another client .* offsets 2 to 2\. .*delete the/,
+    /^the source's offsets 2 to 3 were appended at offset 3, because another client .* offsets 2 to 2\. .*--recopy/,
   )
 })
 
@@ -335,7 +335,7 @@ test("the next owner finds a marker at the offset of a source's record", async (
 // The writer kept its position and log start offset, and compared the deleted marker with the source again.
 test('a partition with a foreign marker continues once the operator has deleted its records', async () => {
   const { fixture, log, next } = await afterForeignMarker()
-  assert.match(fixture.failures.get(0) ?? '', /differs from the source.*delete all records/)
+  assert.match(fixture.failures.get(0) ?? '', /differs from the source.*--recopy/)
   log.deleteRecords(log.logEnd)
   const compareTail = async (from: number) => `offset ${from} was compared`
   next.logs[0]?.supervise({ ...idleSupervisor, compareTail, signal: AbortSignal.any([]) })
