@@ -4,10 +4,10 @@
  */
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import type { AlterMirrorRow } from '../api/engine-api.ts'
+import { exportOf, restore } from '../fakes/diverged-peers.ts'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { writeOffsets } from '../fakes/fake-groups.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
-import { responded, runAction } from '../fakes/reversed-peers.ts'
 
 function topicAt({ cluster }: PeerCluster) {
   const topic = cluster.topicNamed('orders')
@@ -16,12 +16,12 @@ function topicAt({ cluster }: PeerCluster) {
 }
 
 /** The east mirrors the west. Offsets 3 and 4 of its partition 0 are foreign. Partition 1 has five common records. */
-async function damaged(t: TestContext, configs: Record<string, string> = {}): Promise<PeerFixture> {
+async function damaged(t: TestContext, configs: Record<string, string> = {}, ofLink = {}): Promise<PeerFixture> {
   const fixture = new PeerFixture()
   t.after(() => fixture.stop())
   const { east, west } = fixture
   east.cluster.canTruncate = false
-  await fixture.start()
+  await fixture.start(ofLink)
   west.cluster.addTopic('orders', 2)
   west.cluster.alterConfigs(topicAt(west).topicId, new Map(Object.entries({ 'retention.ms': '-1', ...configs })))
   west.write('orders', batchAt(0, 3))
@@ -41,15 +41,6 @@ async function damaged(t: TestContext, configs: Record<string, string> = {}): Pr
 
 function writeForeign(side: PeerCluster, partition: number, count: number): void {
   topicAt(side).logs[partition]?.append(batchAt(side.end('orders', partition) ?? 0, count, { timeMs: 2000 }))
-}
-
-const restore = (fixture: PeerFixture, options: Parameters<typeof runAction>[2] = {}) =>
-  responded(fixture, runAction(fixture.east, 'truncate-and-restore', options))
-
-function exportOf(row: AlterMirrorRow | undefined) {
-  ok(row?.recopy, row?.errorMessage ?? 'no recopy')
-  const { topicId, ranges } = row.recopy
-  return ranges.map(({ kind: _, ...range }) => ({ topicId, ...range }))
 }
 
 const FOREIGN = { partition: 0, kind: 'stranded', fromOffset: 3, toOffset: 5 }
@@ -91,4 +82,35 @@ test('the whole log of a compacted partition is exported, because a foreign reco
   const fixture = await damaged(t, { 'cleanup.policy': 'compact' })
   const row = await restore(fixture, { recopy: true, validateOnly: true })
   deepEqual(row?.recopy?.ranges, [{ partition: 0, kind: 'history', fromOffset: 0, toOffset: 3 }, FOREIGN])
+})
+
+test('the whole log is exported if the source has deleted all records that could show the foreign ones', async t => {
+  const fixture = await damaged(t, { 'retention.ms': '1000' })
+  Object.assign(topicAt(fixture.west).logs[0] ?? {}, { logStartOffset: 5 })
+  await fixture.pass(10_000, 1000)
+  const row = await restore(fixture, { recopy: true, validateOnly: true })
+  deepEqual(row?.recopy?.ranges, [{ partition: 0, kind: 'history', fromOffset: 0, toOffset: 5 }])
+})
+
+test('a group that reads only the mirror keeps its offsets, although both sides of the link select it', async t => {
+  const groupFilters = [{ name: '*', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  const fixture = await damaged(
+    t,
+    {},
+    {
+      'consumer.offset.sync.enable': 'true',
+      'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
+    },
+  )
+  const { east, west } = fixture
+  writeOffsets(east.cluster.groups, 'audit', [{ topic: 'orders', partition: 0, offset: 4, metadata: '' }])
+  writeOffsets(west.cluster.groups, 'billing', [{ topic: 'orders', partition: 0, offset: 7, metadata: '' }])
+  await fixture.pass(35_000, 5000)
+  const exported = exportOf(await restore(fixture, { recopy: true, awaitExport: true }))
+  equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+  await fixture.pass(70_000, 5000)
+  deepEqual(
+    ['audit', 'billing'].map(group => east.cluster.groups.get(group)?.offsets.get('orders/0')?.offset),
+    [3, 7],
+  )
 })

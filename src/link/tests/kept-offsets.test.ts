@@ -2,7 +2,6 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
 import { type FakeGroups, writeOffsets } from '../fakes/fake-groups.ts'
 import type { PeerFixture } from '../fakes/peer-clusters.ts'
@@ -74,14 +73,23 @@ test('a group waits at the start while the copy is behind, so that a failover ma
   deepEqual([offsetsOf(east.cluster.groups, 'billing'), keptGroups(fixture)], [[0, 0], []])
 })
 
+test('a running group prevents the recopy, because its position can skip records of the new copy', async t => {
+  const fixture = await withGroups(t)
+  const { east } = fixture
+  Object.assign(east.cluster.groups.get('audit') ?? {}, { hasMembers: true })
+  for (const options of [{ validateOnly: true }, { awaitExport: true }]) {
+    const row = await restore(fixture, { recopy: true, ...options })
+    deepEqual([row?.lossCode, east.isWritable('orders')], ['GROUP_OFFSETS_DELETED', true])
+    match(row?.errorMessage ?? '', /Stop the members of the groups audit on/)
+  }
+})
+
 test("a client's commit in the new copy stays, and a running group is lowered once its members have left", async t => {
   const fixture = await withGroups(t)
   const { groups } = fixture.east.cluster
   const billing = groups.get('billing') ?? { hasMembers: false }
   billing.hasMembers = true
-  const preview = await restore(fixture, { recopy: true, validateOnly: true })
-  match(String(textsOf(preview?.warnings)), /Stop the members of the groups billing on/)
-  await recopy(fixture)
+  await recopy(fixture, ['GROUP_OFFSETS_DELETED'])
   await fixture.pass(60_000, 10_000)
   billing.hasMembers = false
   commit(groups, 'billing', [6, 2])

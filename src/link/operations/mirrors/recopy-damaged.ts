@@ -25,8 +25,8 @@ export const hasDamage = ({ desired }: OperationContext, { linkId, mirrorTopic }
 export async function previewDamaged(context: OperationContext, id: MirrorId, consent: Request): Promise<ActionResult> {
   const plan = await planDamaged(context, context.changes.current(id))
   assertConsent(plan, consent, { isDryRun: true })
-  const ofGroups = await assertReplaceable(context, id, plan, consent)
-  return resultOfPlan({ ...plan, warnings: [...plan.warnings, ...ofGroups] })
+  await assertReplaceable(context, id, plan, consent)
+  return resultOfPlan(plan)
 }
 
 /** With `awaitExport`, it resolves to the ranges to export. Otherwise it resolves when the new mirror exists. */

@@ -6,7 +6,6 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
-import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigs } from '../../config/topic-rules.ts'
 import { type CreateTopicOptions, DeletionRefused, type DestinationTopic } from '../../ports/index.ts'
@@ -46,7 +45,7 @@ const isThrottle = (key: string): boolean => key.endsWith('.throttled.replicas')
  * name and of the mirror.
  */
 export async function replaceTopic(context: Context, id: MirrorId, plan: Plan, request: KeepingRequest): Promise<void> {
-  const { records } = await planKeptOffsets(context, id, plan, request)
+  const records = await planKeptOffsets(context, id, plan, request)
   await mapAll(records, kept => context.linkChanges.append(id.linkId, [keptOffsetsStateRecord(kept)]))
   await recordIntent(context, id, plan)
   await deleteReplaced(context, { linkId: id.linkId, mirrorTopic: id.mirrorTopic, topicId: plan.topic.topicId }, plan)
@@ -124,20 +123,20 @@ async function assertPermitted(
   throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
 }
 
-/** A restore calls it before it fences the topic. Changes nothing, and resolves to warnings. */
+/** A restore calls it before it fences the topic. Changes nothing. */
 export async function assertReplaceable(
   context: Pick<Context, 'desired' | 'destination' | 'admin' | 'clock' | 'runtime'>,
   id: MirrorId,
   plan: Plan,
   request: KeepingRequest,
-): Promise<Warning[]> {
+): Promise<void> {
   const refusal = await takeoverOf(context)
     .deletionRefusal(id.mirrorTopic)
     .catch(error => {
       throw cannotRestore(id, `it is unknown whether this cluster would delete it (${messageOf(error)}). Try again`)
     })
   if (refusal !== undefined) throw cannotDelete(id, refusal)
-  return (await planKeptOffsets(context, id, plan, request)).warnings
+  await planKeptOffsets(context, id, plan, request)
 }
 
 const cannotRestore = ({ mirrorTopic: topic }: MirrorId, reason: string) =>

@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { Acceptance } from '../../../core/vocabulary/losses.ts'
-import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { GroupOffset } from '../../ports/index.ts'
@@ -34,9 +34,12 @@ interface LocalGroups {
   readonly problems: readonly string[]
 }
 
+/** The peer has synced no offsets of a topic that was a mirror here, so all groups can then have their only ones here. */
+type Scope = 'all' | 'not-at-peer'
+
 export interface KeepingRequest extends Acceptance {
   /** The result of `groupReader`. */
-  readonly localGroups: () => Promise<LocalGroups>
+  readonly localGroups: (scope: Scope) => Promise<LocalGroups>
 }
 
 /** The coordinators of a cluster that has just returned are still loading. */
@@ -44,11 +47,11 @@ const RETRY_DEADLINE_MS = 10_000
 
 /** Reads the groups once for all topics of a request, and only if one of them needs a new copy. */
 export function groupReader(context: Context, linkId: Uuid): KeepingRequest['localGroups'] {
-  let read: Promise<LocalGroups> | undefined
-  return () => (read ??= readGroups(context, linkId))
+  const reads: Partial<Record<Scope, Promise<LocalGroups>>> = {}
+  return scope => (reads[scope] ??= readGroups(context, linkId, scope))
 }
 
-async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> {
+async function readGroups(context: Context, linkId: Uuid, scope: Scope): Promise<LocalGroups> {
   const { destination, clock } = context
   const { runtime } = requireRunning(context, linkId)
   const [configs, sides] = [runtime.configs, runtime.sides()]
@@ -69,7 +72,7 @@ async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> 
   for (const kind of groupKinds) {
     const all = (await retryUntil(deadline, () => kind.allHere(destination)).catch(note)) ?? []
     await inWaves(
-      all.filter(group => !isSyncedAgain(group)),
+      all.filter(group => scope === 'all' || !isSyncedAgain(group)),
       group => retryUntil(deadline, () => read(kind, group)).catch(note),
     )
   }
@@ -82,8 +85,9 @@ export async function planKeptOffsets(
   { linkId, mirrorTopic: topic }: MirrorId,
   plan: Pick<RestorePlan, 'topic' | 'sourceTopic' | 'partitions'>,
   request: KeepingRequest,
-): Promise<{ readonly records: KeptOffsetsRecord[]; readonly warnings: Warning[] }> {
-  const { groups, problems } = await request.localGroups()
+): Promise<KeptOffsetsRecord[]> {
+  const isMirror = isDamaged(desired.mirror(linkId, topic))
+  const { groups, problems } = await request.localGroups(isMirror ? 'all' : 'not-at-peer')
   const ids = {
     linkId,
     topic,
@@ -91,7 +95,6 @@ export async function planKeptOffsets(
     isTruncated: false,
     sourceTopicId: plan.sourceTopic.topicId,
   }
-  const isMirror = isDamaged(desired.mirror(linkId, topic))
   const found = groups.flatMap(({ offsets: all, ...local }) => {
     const isLinks = isMirror && desired.groupOffsets(linkId, local.group).some(own => own.topic === topic && own.source)
     const offsets = all.flatMap(({ topic: name, partition, offset: committedOffset, metadata }) => {
@@ -110,16 +113,12 @@ export async function planKeptOffsets(
     causes.length > 0 &&
     `Kafka deletes the offsets of all groups with topic '${topic}', and the nodes cannot keep those of some groups: ` +
       `${listed(causes, 3)}. Remove that cause, unless these groups do not read the topic.`
-  assertAccepted(request, coded('GROUP_OFFSETS_DELETED', loss))
-  const running = found.filter(
-    ({ hasMembers, offsets }) => hasMembers && offsets.some(one => one.offset < one.committedOffset),
-  )
-  const stillRunning =
+  const running = found.flatMap(({ group, hasMembers }) => (hasMembers ? group : [])).sort()
+  // A member keeps its position, or resets it once the new log ends below it. Either can lie beyond unread records.
+  const skip =
     running.length > 0 &&
-    `Stop the members of the groups ${listed(running.map(({ group }) => group).sort())} on this cluster. They have read ` +
-      `records of ${topic} that the new copy lacks, and Kafka lets no other client lower their offsets.`
-  return {
-    records: found.flatMap(({ hasMembers: _, ...kept }, index) => (denials[index]?.length ? [] : { ...ids, ...kept })),
-    warnings: coded('GROUPS_NOT_SYNCED', stillRunning),
-  }
+    `Stop the members of the groups ${listed(running)} on this cluster. Kafka deletes their offsets with topic ` +
+      `'${topic}' and lets no other client commit for them, so they could skip records of the new copy.`
+  assertAccepted(request, coded('GROUP_OFFSETS_DELETED', loss && skip ? `${loss} ${skip}` : loss || skip))
+  return found.flatMap(({ hasMembers: _, ...kept }, index) => (denials[index]?.length ? [] : { ...ids, ...kept }))
 }

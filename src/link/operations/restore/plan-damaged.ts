@@ -9,7 +9,7 @@ import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { queryBounds } from '../../mirror/partition/compare-batches.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
-import { findCommonRecords } from '../../mirror/partition/shared-records.ts'
+import { type CommonRecords, findCommonRecords } from '../../mirror/partition/shared-records.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
@@ -63,7 +63,7 @@ export async function planDamaged(context: Context, record: MirrorRecord): Promi
     }
     const view = await planRecopy(subject, partitions)
     const damaged = damagedPartitions(record)
-    const unproved = isCompacted ? partitions.filter(({ partition }) => damaged.includes(partition)) : []
+    const unproved = partitions.filter(one => damaged.includes(one.partition) && (isCompacted || !one.isProved))
     return {
       topic,
       sourceTopic,
@@ -79,7 +79,7 @@ async function comparePartition(
   { destination }: Context,
   { topicId, sourceTopic }: MirrorRecord,
   of: { readonly source: SourceCluster; readonly partition: number; readonly isCompacted: boolean },
-): Promise<ComparedPartition> {
+): Promise<ComparedPartition & Pick<CommonRecords, 'isProved'>> {
   const { source, partition } = of
   const log = await destination.openLog(topicId, partition)
   const { logStartOffset, logEndOffset: endOffset } = await log.refresh()
@@ -90,10 +90,20 @@ async function comparePartition(
   const common = await findCommonRecords(copies, stable.get(partition) ?? 0, remote, { isDamaged: true })
   const offset = Math.max(common.offset, logStartOffset)
   const messages = await countRecords(log, offset)
-  return { partition, offset, endOffset, messages, sourceEpoch: undefined, log, logStartOffset, remote }
+  return {
+    partition,
+    offset,
+    endOffset,
+    messages,
+    sourceEpoch: undefined,
+    log,
+    logStartOffset,
+    remote,
+    isProved: common.isProved,
+  }
 }
 
-/** Where the source has compacted its own record away, a foreign one shows no difference. It can thus be anywhere. */
+/** Where the source has compacted or deleted its own record, a foreign one shows no difference. It can thus be anywhere. */
 function withWholeLogs(view: RecopyView, partitions: readonly ComparedPartition[]): RecopyView {
   const isWhole = (partition: number): boolean => partitions.some(one => one.partition === partition)
   const whole = partitions.flatMap(({ partition, logStartOffset: fromOffset, offset: toOffset }) =>

@@ -5,7 +5,6 @@
 import type { Phase, Phases } from '../../../core/async/phases.ts'
 import { messageOf, OperationalError } from '../../../core/errors.ts'
 import type { MirrorActionOptions } from '../../../core/vocabulary/mirror-actions.ts'
-import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { assertTransition, type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
@@ -39,8 +38,8 @@ const NOT_CONTINUED =
 
 export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'>, RecopyConsent {
   readonly phases: Phases
-  /** Rejects if the topic could not be replaced. Resolves to warnings. */
-  assertReplaceable(plan: RestorePlan): Promise<readonly Warning[]>
+  /** Rejects if the topic could not be replaced. */
+  assertReplaceable(plan: RestorePlan): Promise<void>
 }
 
 interface PreparedRestore extends RestorePlan {
@@ -74,8 +73,8 @@ export async function restoreMirror(
     ),
   )
   void context.reconcile()
-  // The plan under the fence reads no groups, and no longer sees the DENY as an operator's.
-  const early = plan.warnings.filter(({ code }) => code === 'DENY_REPLACED' || code === 'GROUPS_NOT_SYNCED')
+  // The plan under the fence no longer sees the DENY as an operator's.
+  const early = plan.warnings.filter(({ code }) => code === 'DENY_REPLACED')
   return resultOf({ ...decided, warnings: [...early, ...decided.warnings] })
 }
 
@@ -112,8 +111,8 @@ async function prepare(
       if (error instanceof OperationalError) throw error
       throw linkError('MIRROR_CANNOT_RESTORE', { topic: id.mirrorTopic, reason: `${messageOf(error)}. Try again` })
     })
-  const ofGroups = mayRecopy && plan.recopy ? await options.assertReplaceable(plan) : []
-  return { ...plan, warnings: [...plan.warnings, ...ofGroups], exportsTail: unexported.length === 0 }
+  if (mayRecopy && plan.recopy) await options.assertReplaceable(plan)
+  return { ...plan, exportsTail: unexported.length === 0 }
 }
 
 /** The record that becomes a mirror again, or undefined if the current topic of this name has none. */
