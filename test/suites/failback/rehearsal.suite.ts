@@ -12,20 +12,30 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fakeTerminal } from '../../../src/cli/fakes/fake-terminal.ts'
 import { Program } from '../../../src/cli/program.ts'
 import { diagnosing } from '../../support/client-mode/client-fixture.ts'
+import { javaProperties } from '../../support/clients/client-security.ts'
 import { eventually } from '../../support/eventually.ts'
 import { rangesOf } from '../../support/managed/service-site.ts'
 import { skipWithout } from '../../support/requirements.ts'
+import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
-import { LINK, type Region } from '../../support/switchback/region.ts'
+import { authOf } from '../../support/security/plain-cluster.ts'
+import { LINK, type Region, type RegionShape } from '../../support/switchback/region.ts'
 import { type RegionPair, startRegionPair } from '../../support/switchback/region-pair.ts'
 import { WAIT } from '../../support/switchback/switchback.ts'
 
 const HISTORY = 1000
 const AT_LATEST = { 'mirror.start.offset.spec': 'latest' }
-/** The nodes' user has other permissions in each mode, which a drill reports. */
-const ACCEPT = '--accept ACCESS_LOST'
+/** The clusters differ in their ACLs, which a drill reports. */
+const ACCEPT = '--accept ACCESS_LOST --accept LOCKOUT'
 /** Longer than the quiet period after which a client-mode source seals its topic. */
-const WRITE_INTERVAL_MS = 8000
+const WRITE_INTERVAL_MS = 12_000
+const HOUR_MS = 3_600_000
+
+/** The east's shape, by the mode of the west. */
+const UNFENCED: Readonly<Record<'standalone' | 'joined', RegionShape>> = {
+  standalone: { brokerProperties: { 'authorizer.class.name': '' } },
+  joined: { nodeProperties: { 'lockstep.client.acl.fence.enable': 'false' } },
+}
 
 for (const mode of ['standalone', 'joined'] as const)
   describe(`client mode and ${mode} mode`, { skip: skipWithout('java') }, () => {
@@ -54,8 +64,9 @@ for (const mode of ['standalone', 'joined'] as const)
       run(`failback --force --standby ${name} --export-dir ${join(home, 'stranded')}`)
 
     async function mirrorAtLatest(topic: string, primary: Region, standby: Region): Promise<void> {
-      await primary.admin.createTopic(topic)
-      await primary.admin.produce(topic, { generate: { count: HISTORY } })
+      // The history is two hours old, and fills a segment of its own.
+      await primary.admin.createTopic(topic, { configs: { 'segment.ms': String(HOUR_MS) } })
+      await primary.admin.produce(topic, { generate: { count: HISTORY, timestamp: Date.now() - 2 * HOUR_MS } })
       await standby.link.mirror(topic)
       await assertStarts(topic, { primary, standby }, [0, HISTORY])
     }
@@ -77,12 +88,18 @@ for (const mode of ['standalone', 'joined'] as const)
       }, WAIT)
     }
 
+    async function assertExpires(topic: string, sides: Record<'primary' | 'standby', Region>): Promise<void> {
+      await assertStarts(topic, sides, [HISTORY, 0])
+      await sides.primary.admin.alterConfigs(topic, { 'retention.ms': String(HOUR_MS) })
+      await assertStarts(topic, sides, [HISTORY, HISTORY])
+    }
+
     before(
       diagnosed(async () => {
         home = await mkdtemp(join(tmpdir(), 'lockstep-rehearsal-'))
         pair = await startRegionPair({
-          east: { nodeProperties: { 'lockstep.client.acl.fence.enable': 'false' } },
-          west: { mode },
+          east: UNFENCED[mode],
+          west: { mode, nodeProperties: { 'log.retention.check.interval.ms': '500' } },
           syncsAcls: false,
           linkConfigs: { east: AT_LATEST, west: AT_LATEST },
         })
@@ -97,7 +114,7 @@ for (const mode of ['standalone', 'joined'] as const)
 
     const steps: Readonly<Record<string, (pair: RegionPair) => Promise<void>>> = {
       async 'a switchover waits for a slow producer that no fence stops, and keeps the history'({ east, west }) {
-        await mirrorAtLatest('orders', east, west)
+        await Promise.all(['orders', 'events'].map(topic => mirrorAtLatest(topic, east, west)))
         await eventually(() => run(`switchover --to west --dry-run ${ACCEPT}`), { ...WAIT, intervalMs: 1000 })
         const write = () => east.admin.produce('orders', { records: [{ value: 'slow' }] })
         await write()
@@ -116,6 +133,9 @@ for (const mode of ['standalone', 'joined'] as const)
         await assertStarts('orders', { primary: west, standby: east }, [HISTORY, 0])
       },
 
+      "the topic's retention deletes the history in client mode": ({ east, west }) =>
+        assertExpires('events', { primary: west, standby: east }),
+
       async 'a switch back keeps the history of the other cluster, and misses no record'({ east, west }) {
         await mirrorAtLatest('payments', west, east)
         await switchTo(east)
@@ -124,8 +144,11 @@ for (const mode of ['standalone', 'joined'] as const)
         await eventually(() => run(`drill --context west ${ACCEPT}`), { ...WAIT, intervalMs: 1000 })
       },
 
+      "the topic's retention deletes the history that a node leads": ({ east, west }) =>
+        assertExpires('payments', { primary: east, standby: west }),
+
       async 'a failback keeps the history, and a later purge deletes it'({ east, west }) {
-        await west.link.failOver(['orders', 'payments'])
+        await west.link.failOver(['events', 'orders', 'payments'])
         await failBack(east)
         await assertStarts('orders', { primary: west, standby: east }, [HISTORY, 0])
         await west.admin.deleteRecords('orders', { 0: HISTORY + 3 })
@@ -138,13 +161,43 @@ for (const mode of ['standalone', 'joined'] as const)
         await west.admin.produce('orders', { generate: { count: 3 } })
         await eventually(async () => {
           const { output } = await attempt('status')
-          match(output, /To export them and mirror the topic again.*lockstep failback/)
+          match(output, /To export them and mirror the topic again.*--recopy/)
           doesNotMatch(output, /delete/i)
         }, WAIT)
         await failBack(east)
         const [file, ...others] = globSync(join(home, 'stranded/*/*/*.log'))
         ok(file && others.length === 0 && readFileSync(file).includes('only in the east'))
         await assertStarts('orders', { primary: west, standby: east }, [HISTORY + 3, HISTORY + 3])
+      },
+
+      async 'a recopy on a one-way link with a prefix exports a foreign record, and keeps a local group'({
+        east,
+        west,
+      }) {
+        const configs = { ...javaProperties(authOf('peer')), 'cluster.link.prefix': 'west.' }
+        const remote = { bootstrap: west.bootstrap, clusterId: west.node.clusterId, configs }
+        const link = await MirrorLink.create(east.node, 'partner', remote)
+        await west.admin.createTopic('stock')
+        await west.admin.produce('stock', { generate: { count: 20 } })
+        await link.mirror('stock')
+        await eventually(async () => deepStrictEqual(await rangesOf(east.admin, 'west.stock'), [[0, 20]]), WAIT)
+        await east.admin.produce('west.stock', { records: [{ value: 'foreign' }] })
+        await east.admin.call('admin-groups', { op: 'alter-offsets', group: 'audit', offsets: { 'west.stock-0': 21 } })
+        await link.waitForStatus('west.stock', 'FAILED')
+        await west.admin.produce('stock', { generate: { count: 5 } })
+        const folder = join(home, 'foreign')
+        await run(`mirror truncate-and-restore west.stock --link partner --recopy --export-dir ${folder} --force`)
+        const [file, ...others] = globSync(join(folder, '*/*/*.log'))
+        ok(file && others.length === 0 && readFileSync(file).includes('foreign'))
+        await eventually(async () => {
+          strictEqual((await verifyMirrors(east.node, 'partner', ['west.stock'])).outcome, 'EQUAL')
+          deepStrictEqual(await rangesOf(east.admin, 'west.stock'), [[0, 25]])
+          const found = await east.admin.call<Record<string, [number]>>('admin-groups', {
+            op: 'offsets',
+            group: 'audit',
+          })
+          strictEqual(found['west.stock-0']?.[0], 20)
+        }, WAIT)
       },
     }
     for (const [name, step] of Object.entries(steps))

@@ -37,6 +37,7 @@ export interface RegionShape {
   readonly service?: Service
   /** The other cluster's nodes reach the one broker with this latency. */
   readonly roundTripMs?: number
+  /** With an empty `authorizer.class.name`, the cluster has no ACLs. */
   readonly brokerProperties?: Properties
   readonly nodeProperties?: Properties
   readonly nodeEnv?: Properties
@@ -221,7 +222,8 @@ async function startParts(opened: Opened, driver: JavaDriver, shape: RegionShape
   )
   const { bootstrap, clusterId } = cluster
   const permissions = mode === 'joined' ? [...JOINED_PERMISSIONS, ...PEER_PERMISSIONS] : CLIENT_PERMISSIONS
-  await grant(sideOf(driver, bootstrap, 'admin'), permissions)
+  if (shape.brokerProperties?.['authorizer.class.name'] !== '')
+    await grant(sideOf(driver, bootstrap, 'admin'), permissions)
   if (mode === 'joined') {
     const properties = { ...securityOf('lockstep'), ...ofBrokerNode }
     return { nodes: [await opened.add(startJoinedNode(cluster, { properties }))], cluster, bootstrap }
