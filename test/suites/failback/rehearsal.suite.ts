@@ -129,6 +129,7 @@ for (const mode of ['standalone', 'joined'] as const)
         await eventually(async () => match((await west.link.describe('orders')).reason ?? '', waiting))
         const { code, output } = await switched
         strictEqual(code, 0, output)
+        match(output, waiting)
         deepStrictEqual(await rangesOf(west.admin, 'orders'), [[HISTORY, HISTORY + 7]])
         await assertStarts('orders', { primary: west, standby: east }, [HISTORY, 0])
       },

@@ -55,6 +55,12 @@ interface Goal {
 const blockerOf = ({ mirror_status: status, reason, reversal }: MirrorData): string =>
   status === 'STOPPED' && reversal ? `the old primary is ${peerText(reversal)}` : (reason ?? status)
 
+/** Among topics that stop together, those that have caught up only wait for the others, and lack the real reason. */
+export const slowestOf = <Mirror extends Pick<MirrorData, 'max_lag' | 'mirror_status'>>(pending: readonly Mirror[]) =>
+  pending.find(({ max_lag: lag }) => lag) ??
+  pending.find(({ mirror_status: status }) => status === 'PENDING_SYNCHRONIZE') ??
+  pending[0]
+
 /** Shows one line for all topics. Throws PartlyFailed if a topic fails or the timeout expires. */
 export async function awaitTopics({ context, link }: Side, goal: Goal): Promise<MirrorData[]> {
   const { action, topics, timeoutMs, repeat } = goal
@@ -63,8 +69,7 @@ export async function awaitTopics({ context, link }: Side, goal: Goal): Promise<
   let blocker = ''
   const onProgress = (mirrors: ReadonlyMap<string, MirrorData>): void => {
     const pending = topics.flatMap(topic => mirrors.get(topic) ?? []).filter(mirror => !hasCompleted(action, mirror))
-    // Among topics that stop together, those without lag only wait for the others.
-    const slowest = pending.find(({ max_lag: lag }) => lag) ?? pending[0]
+    const slowest = slowestOf(pending)
     if (!slowest && blocker === '') return
     blocker = slowest ? `. ${slowest.mirror_topic_name}: ${blockerOf(slowest)}` : ''
     const done = `${topics.length - pending.length} of ${counted(topics.length, 'topic')}`

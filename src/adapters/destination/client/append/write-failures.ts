@@ -14,7 +14,7 @@ export const damageOf = (finding: string): LogDamaged =>
   new LogDamaged(
     `${finding}. Kafka cannot undo an append, and consumers may have read the misplaced records. Make sure that only ` +
       "Lockstep can write to the topic. Another client's records may exist only here. To export them and mirror the " +
-      'topic again, run lockstep mirror truncate-and-restore with --recopy --export-dir DIR',
+      'topic again, run lockstep mirror truncate-and-restore TOPIC --link LINK --recopy --export-dir DIR',
   )
 
 export const isFatal = (error: unknown): error is WriteRefused | LogDamaged =>
