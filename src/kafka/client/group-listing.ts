@@ -41,7 +41,7 @@ interface Coverage {
 
 type GroupListing = Coverage & { readonly groups: Awaited<ReturnType<typeof listGroups>> }
 
-/** False if the principal may not describe the topic. A share coordinator that is offline reports the start offset -1. */
+/** False if the principal may not describe the topic. Kafka reports the start offset -1 during such an outage. */
 export async function hasOfflineShareCoordinator(metadata: GroupListerParts['metadata'], signal?: AbortSignal) {
   const { topics, brokers } = await metadata([SHARE_STATE_TOPIC], signal)
   const found = topics.get(SHARE_STATE_TOPIC)

@@ -110,6 +110,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'sync/own-retention',
   'sync/share-group-starts',
   'sync/topic-config-values',
+  'sync/unselected-groups',
   'web-ui/ui-mirrors',
 ]
 
@@ -275,6 +276,7 @@ export const WITHOUT_KAFKA: readonly string[] = [
   'storage/log-kafka',
   'storage/metadata-java',
   'sync/schema-link',
+  'sync/unselected-groups',
   'web-ui/ui-client',
   'web-ui/ui-cutover',
   'web-ui/ui-login',

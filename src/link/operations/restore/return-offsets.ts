@@ -1,6 +1,6 @@
 /**
- * Commits the group offsets that a restore or a stop has kept. A failover can interrupt a new copy, so a group waits at the start
- * of a partition until the mirror has reached its offset. The reconciler repeats every step.
+ * Commits the group offsets that a restore or a stop has kept. A failover can interrupt a new copy, so a group
+ * waits at the start of a partition until the mirror has reached its offset. The reconciler repeats every step.
  */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
@@ -89,7 +89,7 @@ async function returnToGroup(
   return outcome === 'other-type' || (outcome === 'in-use' && isStopped)
 }
 
-/** Lowers the commits that have not changed since the truncation or the stop. Resolves to false while the group has members. */
+/** Lowers the commits that have not changed since they were kept. Resolves to false while the group has members. */
 async function lowerGroup(context: Context, kept: KeptOffsetsRecord): Promise<boolean> {
   const present = await presentOffsets(context, kept)
   const writes = kept.offsets.flatMap(({ committedOffset, ...lowered }) =>
