@@ -29,7 +29,7 @@ import { checkMirror } from '../../tasks/promotion/mirror-check.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import { shorterRetention } from '../../tasks/reversal/shorter-retention.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
-import { withRetentionAtRisk } from '../stop/stop-retention.ts'
+import { reverseMayHold, withRetentionAtRisk } from '../stop/stop-retention.ts'
 import type { GroupGuard } from './group-report.ts'
 import { type JoinUnit, unitIdOf } from './join-unit.ts'
 
@@ -94,7 +94,7 @@ export async function previewReverse(
   const { record, result } = await assertReversible(context, id, { accept })
   if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
   await guardGroups(id.mirrorTopic)
-  return await withRetentionAtRisk(context, record, result, { holds: false })
+  return await withRetentionAtRisk(context, record, result, { holds: reverseMayHold(context, record) })
 }
 
 /**

@@ -3,6 +3,8 @@
 import { messageOf } from '../../../core/errors.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { syncsNoRetention } from '../../config/topic-rules.ts'
+import { withoutWriteFence } from '../../config/translate-topic-configs.ts'
+import { trueConfigs } from '../../remote/status/source-chain.ts'
 import { type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { shorterRetention } from '../../tasks/reversal/shorter-retention.ts'
@@ -21,15 +23,18 @@ export const primaryLoss = ({ topic, tookOverLast }: RestorePlan): Warning[] =>
 export async function retentionLoss(
   context: Pick<OperationContext, 'desired' | 'topicConfigs' | 'runtime'>,
   link: LinkRecord,
-  { topic: { name, topicId }, recopy, hasHistory }: RestorePlan,
+  { topic: { name, topicId }, sourceTopic, recopy, hasHistory }: RestorePlan,
 ): Promise<Warning[]> {
   if (recopy || !hasHistory || syncsNoRetention(link.configs)) return []
-  const { source } = requireRunning(context, link.linkId)
-  const remote = await querySource(link.name, source, () => source.describeTopicConfigs([name]))
+  const { source, status } = requireRunning(context, link.linkId)
+  const described = await querySource(link.name, source, () => source.describeTopicConfigs([name]))
+  // A retention hold hides the new primary's limit.
+  const published = trueConfigs(status.latest, sourceTopic)
+  const remote = withoutWriteFence(described.get(name) ?? new Map(), published)
   return shorterRetention({
     topic: name,
     oldPrimary: key => context.topicConfigs.of(topicId, key)?.value,
-    newPrimary: key => remote.get(name)?.get(key)?.value,
+    newPrimary: key => remote.get(key)?.value,
   })
 }
 

@@ -11,7 +11,7 @@ import { LinkConfigs } from '../../config/link-configs.ts'
 import { SOURCE_TIMEOUT_KEY } from '../../config/recovery-configs.ts'
 import { translateTopicConfigs, withoutWriteFence } from '../../config/translate-topic-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
-import { mayHaveUnpublishedFence, trueConfigs } from '../../remote/status/source-chain.ts'
+import { mayHaveUnpublishedFence, mayHoldRetention, trueConfigs } from '../../remote/status/source-chain.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { isReleased } from '../../state/fenced-mirror.ts'
@@ -116,12 +116,11 @@ export async function protectRetention({ destination, topicConfigs }: Context, r
  * record has the limits afterwards.
  */
 export async function holdRetention(
-  context: Context & Pick<OperationContext, 'changes'>,
+  context: Context & Pick<OperationContext, 'changes' | 'runtime'>,
   record: MirrorRecord,
 ): Promise<Warning[]> {
   const { action, keepsRetention: keeps, recovery } = record.stopping ?? {}
-  // The source of a reverse has applied the same limits until now, and would copy the unlimited ones.
-  if (action === 'promote' && record.reversal) return []
+  if (action === 'promote' && record.reversal && !record.retentionHold && !reverseMayHold(context, record)) return []
   if (keeps) return await dropHold(context, record).then(() => [])
   const retentionHold =
     record.retentionHold ?? (await neededHold(context, record, recovery?.rewinds ? recovery.pointMs : undefined))
@@ -130,6 +129,10 @@ export async function holdRetention(
   await context.topicConfigs.alter(record.topicId, new Map(retentionHold.limits.keys().map(key => [key, '-1'])))
   return holdWarnings(record.mirrorTopic, retentionHold)
 }
+
+/** A reverse only takes over the hold of its source. Any other source has applied the same limits until now. */
+export const reverseMayHold = ({ runtime }: Pick<OperationContext, 'runtime'>, record: MirrorRecord): boolean =>
+  mayHoldRetention(runtime(record.linkId)?.status?.latest, record)
 
 /** A repeated request can ask to keep the retention unlimited for good. */
 async function dropHold({ changes }: Pick<OperationContext, 'changes'>, record: MirrorRecord): Promise<void> {

@@ -74,19 +74,34 @@ export function chainOf(view: SourceStatusView, topic: RequestedTopic): SourceCh
   }
 }
 
+/** After a failed read, those of the last successful one. */
+const contentsOf = (view: SourceStatusView | undefined): StatusContents | undefined =>
+  view?.kind === 'read' || view?.kind === 'failed' ? view.contents : undefined
+
 /**
- * The published configs of a remote mirror, whose cluster may override them while mirroring. After a failed read, it
- * uses the last successful one. Undefined means that DescribeConfigs applies.
+ * The published configs of a remote topic, whose cluster overrides them for a write fence or a retention hold.
+ * Undefined means that DescribeConfigs applies.
  */
 export function trueConfigs(
   view: SourceStatusView,
   topic: RequestedTopic,
 ): ReadonlyMap<string, SourceTopicConfig> | undefined {
-  const contents = view.kind === 'read' || view.kind === 'failed' ? view.contents : undefined
-  const record = contents && mirrorOf(contents, topic)
-  if (!record || record.configs.length === 0) return undefined
-  return new Map(record.configs.map(({ name, value, overridden }) => [name, { value, overridden }]))
+  const contents = contentsOf(view)
+  if (!contents) return undefined
+  const held = heldLimitsOf(contents, topic).map(limit => ({ ...limit, overridden: true }))
+  const configs = [...(mirrorOf(contents, topic)?.configs ?? []), ...held]
+  if (configs.length === 0) return undefined
+  return new Map(configs.map(({ name, value, overridden }) => [name, { value, overridden }]))
 }
+
+/** False only if the source of this mirror is known to have no retention hold. */
+export function mayHoldRetention(view: SourceStatusView | undefined, mirror: MirrorRecord): boolean {
+  const contents = contentsOf(view)
+  return !contents || heldLimitsOf(contents, { name: mirror.sourceTopic, topicId: mirror.sourceTopicId }).length > 0
+}
+
+const heldLimitsOf = (contents: StatusContents, { name, topicId }: RequestedTopic) =>
+  contents.mirrorsNamed(name).flatMap(record => (isSameTopicId(record.topicId, topicId) && record.heldLimits) || [])
 
 /**
  * True if the source of this mirror may have the write fence of a reverse, although the view does not show that. Its
@@ -95,13 +110,13 @@ export function trueConfigs(
 export function mayHaveUnpublishedFence(view: SourceStatusView, mirror: MirrorRecord): boolean {
   const { state, reversal, sourceTopic: name, sourceTopicId: topicId } = mirror
   if (!reversal || (state !== 'PENDING_SYNCHRONIZE' && state !== 'PENDING_STOPPED')) return false
-  const contents = view.kind === 'read' || view.kind === 'failed' ? view.contents : undefined
+  const contents = contentsOf(view)
   return !contents || !mirrorOf(contents, { name, topicId })
 }
 
 /** The principals that a mirror's write fence names. Undefined unless the source publishes a running mirror. */
 export function fencedWritersOf(view: SourceStatusView, topic: string): readonly string[] | undefined {
-  const contents = view.kind === 'read' || view.kind === 'failed' ? view.contents : undefined
+  const contents = contentsOf(view)
   const mirror = contents?.mirrorsNamed(topic).find(isMirroring)
   return mirror && (mirror.deniedWriters ?? [])
 }

@@ -80,6 +80,7 @@ const mirrorTable = message({
     chainEnd: string(),
     configs: array(struct({ name: string(), value: string({ nullable: '0+' }), overridden: bool() })),
     deniedWriters: list(string, { tag: 0 }),
+    heldLimits: array(struct({ name: string(), value: string() }), { tag: 1 }),
   },
 })
 
@@ -161,8 +162,9 @@ const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusC
     return { kind: 'link', key, record: { linkId: key.scope, ...linkTable.decode(body, version) } }
   },
   [statusKinds.mirror]: (key, body) => {
-    const { deniedWriters, ...mirror } = mirrorTable.decode(body, version)
-    const record = { ...mirrorOf(key), ...mirror, ...(deniedWriters.length > 0 && { deniedWriters }) }
+    const { deniedWriters, heldLimits, ...mirror } = mirrorTable.decode(body, version)
+    const lists = { ...(deniedWriters.length > 0 && { deniedWriters }), ...(heldLimits.length > 0 && { heldLimits }) }
+    const record = { ...mirrorOf(key), ...mirror, ...lists }
     return { kind: 'mirror', key, record }
   },
   [statusKinds.reversal]: (key, body) => {

@@ -76,10 +76,12 @@ export interface MirrorStatus {
   readonly chain: readonly ChainHop[]
   /** A ChainEnd, or an unknown value of another Lockstep version. */
   readonly chainEnd: string
-  /** Empty when STOPPED, because DescribeConfigs then returns the true values. */
+  /** Empty when STOPPED, because the topic then has no write fence. */
   readonly configs: readonly PublishedConfig[]
   /** The principals whose DENY WRITE on the topic belongs to its write fence. Absent if there are none. */
   readonly deniedWriters?: readonly string[]
+  /** The true values of the limits that a retention hold has made unlimited. Absent without a hold. */
+  readonly heldLimits?: readonly { readonly name: string; readonly value: string }[]
 }
 
 /** Where a mirror partition stopped, and the source epochs of its records. A restore starts from this. */

@@ -165,6 +165,7 @@ export class WantedStatus {
       chainEnd: chain.end,
       configs,
       deniedWriters,
+      heldLimits: [...(record.retentionHold?.limits ?? [])].map(([name, value]) => ({ name, value })),
     })
     const records = new Map([[stateKeyText(mirrorStatusKey(linkId, mirrorTopic)), mirror]])
     if (record.reversal) {
