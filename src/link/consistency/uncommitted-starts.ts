@@ -1,6 +1,7 @@
 /**
  * Where a group of a set resumes in a partition in which its first commit lies beyond the cut. The logs do not show its
  * `auto.offset.reset`. The log start offset would make a job that began at the end process old records that it never read.
+ * Any later offset would make a job that began at the start skip them, so a failover's request must name that loss.
  */
 import { listed } from '../../core/listed.ts'
 import { coded, type Warning } from '../../core/vocabulary/warnings.ts'
@@ -26,13 +27,15 @@ export function uncommittedWarnings(desired: DesiredState, record: MirrorRecord)
     const committed = new Set(offsets.flatMap(each => (each.topic === index ? each.partition : [])))
     return desired
       .groupOffsets(record.linkId, group)
-      .filter(own => own.topic === record.mirrorTopic && !committed.has(own.partition) && uncommittedStart(own) > 0)
-      .map(({ partition }) => `${JSON.stringify(group)} in partition ${partition}`)
+      .filter(own => own.topic === record.mirrorTopic && !committed.has(own.partition))
+      .filter(own => uncommittedStart(own) > Math.max(0, record.startOffsets[own.partition] ?? 0))
+      .map(own => `${JSON.stringify(group)} at ${uncommittedStart(own)} in ${own.topic}-${own.partition}`)
   })
   return coded(
     'GROUPS_NOT_REWOUND',
     starts.length > 0 &&
-      `These groups had no commit at the cut, and skip the records that were older than ${REWIND_KEY}: ${listed(starts)}. ` +
-        'If such a group has auto.offset.reset=earliest, reset that partition to the earliest offset before you start it.',
+      `These groups had no commit at the cut, and resume after the records that were older than ${REWIND_KEY}: ${listed(starts)}. ` +
+        'That is right for auto.offset.reset=latest. With earliest, the output of those records is missing, unless you ' +
+        'reset the partition to the earliest offset after the failover and before you start the group.',
   )
 }

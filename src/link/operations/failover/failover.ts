@@ -23,7 +23,7 @@ import {
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
 import { type FailoverPlan, planFailover } from './plan/plan-failover.ts'
-import { fallbackGuard } from './plan/plan-sets.ts'
+import { setsGuard } from './plan/plan-sets.ts'
 import { cancelCreations, withCreations } from './plan/unfinished-creations.ts'
 import { failoverReport } from './report/failover-report.ts'
 import { storedReport } from './report/stored-report.ts'
@@ -54,9 +54,9 @@ export async function failOver(
   const planned = planFailover(context, link, { ...request, topics })
   // Without a set, the creations are cancelled while the plan still waits for the source.
   const hasSets = setsOf(link.configs).length > 0
-  const refuseFallback = hasSets ? await fallbackGuard(context, linkId, request, (await planned).mirrors) : undefined
+  const refuseLoss = hasSets ? await setsGuard(context, linkId, request, (await planned).mirrors) : undefined
   // Only the response waits for these two.
-  const creations = missing === undefined && !refuseFallback ? cancelCreations(context, linkId, request) : []
+  const creations = missing === undefined && !refuseLoss ? cancelCreations(context, linkId, request) : []
   const compared =
     validateOnly && !isDrill
       ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS, isFailover: true })
@@ -74,7 +74,7 @@ export async function failOver(
         assertCurrentMetadata(context)
         const own = missing === undefined && plan.mirrors.get(mirrorTopic)
         if (!own) throw context.changes.notFound({ linkId, mirrorTopic: missing ?? mirrorTopic })
-        refuseFallback?.(context.changes.current({ linkId, mirrorTopic }))
+        refuseLoss?.(context.changes.current({ linkId, mirrorTopic }))
         results.set(
           mirrorTopic,
           await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own }),

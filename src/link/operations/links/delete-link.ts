@@ -34,7 +34,7 @@ import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { finalReports, previewReports } from '../failover/failover.ts'
 import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
 import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
-import { assertNoFallback } from '../failover/plan/plan-sets.ts'
+import { assertNoLossOfSets } from '../failover/plan/plan-sets.ts'
 import { storedReport } from '../failover/report/stored-report.ts'
 import {
   assertStoppable,
@@ -78,7 +78,7 @@ export async function deleteLink(
     await mapAll(context.desired.mirrorsOf(link.linkId), mirror => assertStoppable(context, mirror))
   if (link.deletingSinceMs === undefined && open.length > 0 && setsOf(link.configs).length > 0) {
     const { mirrors } = await planFailoverOfLink(context, link, { topics: open, previews: new Map() })
-    await assertNoFallback(context, link.linkId, mirrors)
+    await assertNoLossOfSets(context, link.linkId, mirrors)
   }
   const kept = context.desired.mirrorsOf(link.linkId).length
   const acls = context.desired.ownedAcls(link.linkId).length

@@ -6,6 +6,8 @@ import { listed } from '../../../../core/listed.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { accepts } from '../../../../core/vocabulary/losses.ts'
 import type { MirrorActionOptions } from '../../../../core/vocabulary/mirror-actions.ts'
+import type { WarningCode } from '../../../../core/vocabulary/warning-codes.ts'
+import type { Warning } from '../../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../../api/errors.ts'
 import { UnacceptedLoss } from '../../../api/unaccepted-loss.ts'
 import { type ConsistencySet, selectsTopic, setsOf } from '../../../config/consistency-configs.ts'
@@ -14,6 +16,7 @@ import { previewSets } from '../../../consistency/cut-report.ts'
 import { LATE_MS } from '../../../consistency/link-topics.ts'
 import { unprotectedTopics } from '../../../consistency/outside-output.ts'
 import { setOfMirror } from '../../../consistency/set-members.ts'
+import { uncommittedWarnings } from '../../../consistency/uncommitted-starts.ts'
 import { cutOfMirror, mirrorsInCut, topicInCut } from '../../../state/cut-visibility.ts'
 import type { CutRecord } from '../../../state/records/cut-record.ts'
 import type { FailoverRecord, PlannedSet } from '../../../state/records/failover-record.ts'
@@ -113,55 +116,68 @@ async function topicsThatMayDropOutput(
 }
 
 /** Throws for a mirror whose failover the request must not begin. */
-export type FallbackGuard = (record: MirrorRecord) => void
+export type SetsGuard = (record: MirrorRecord) => void
 
 /**
- * Resolves to undefined unless a set of the request would fall back without consent. The guard then refuses the other
- * topics of the request too. Once stopped, they could neither catch up nor join the set.
+ * Resolves to undefined unless a set of the request would suffer a loss without consent. The guard then refuses the
+ * other topics of the request too. Once stopped, they could neither catch up nor join the set.
  */
-export async function fallbackGuard(
+export async function setsGuard(
   context: DecisionParts,
   linkId: Uuid,
   request: Omit<SetsRequest, 'topics'>,
   plans: ReadonlyMap<string, FailoverRecord>,
-): Promise<FallbackGuard | undefined> {
+): Promise<SetsGuard | undefined> {
   // A repeated request continues an accepted failover. Its dry run shows the loss for which that failover waits.
   const isRefusable = (record: MirrorRecord): boolean =>
     isRunning(record) || (request.validateOnly === true && refusedFallback(context, record) !== undefined)
-  const fallback = requiresCut(request) && (await firstFallback(context, linkId, plans, isRefusable))
-  if (!fallback) return undefined
+  const loss = await firstLoss(context, linkId, { ...request, plans }, isRefusable)
+  if (!loss) return undefined
   const message =
-    `The failover has changed nothing, because ${fallback.text}. Remove the cause if you can. ` +
-    "After a fallback to the recovery point, the set's transactions can be split, and its application can repeat output."
+    loss.code === 'CUT_NOT_USED'
+      ? `The failover has changed nothing, because ${loss.text}. Remove the cause if you can. ` +
+        "After a fallback to the recovery point, the set's transactions can be split, and its application can repeat output."
+      : `The failover has changed nothing. ${loss.text}`
   return record => {
-    if (isRefusable(record)) throw new UnacceptedLoss({ code: 'CUT_NOT_USED', message })
+    if (isRefusable(record)) throw new UnacceptedLoss({ code: loss.code, message })
   }
 }
 
-/** For the deletion of a link, which cannot accept a fallback. Rejects with MIRROR_CANNOT_STOP. */
-export async function assertNoFallback(
+/** For the deletion of a link, which cannot accept a loss of a set. Rejects with MIRROR_CANNOT_STOP. */
+export async function assertNoLossOfSets(
   context: DecisionParts,
   linkId: Uuid,
   plans: ReadonlyMap<string, FailoverRecord>,
 ): Promise<void> {
-  const fallback = await firstFallback(context, linkId, plans, isRunning)
-  if (!fallback) return
-  const reason = `${fallback.text}. Remove the cause, or fail the link's mirrors over with --accept CUT_NOT_USED first`
-  throw linkError('MIRROR_CANNOT_STOP', { topic: fallback.topic, reason })
+  const loss = await firstLoss(context, linkId, { plans }, isRunning)
+  if (!loss) return
+  const reason =
+    loss.code === 'CUT_NOT_USED'
+      ? `${loss.text}. Remove the cause, or fail the link's mirrors over with --accept CUT_NOT_USED first`
+      : `a group of its consistency set may skip records. Fail the link's mirrors over with --accept ${loss.code} first`
+  throw linkError('MIRROR_CANNOT_STOP', { topic: loss.topic, reason })
 }
 
-async function firstFallback(
+async function firstLoss(
   context: DecisionParts,
   linkId: Uuid,
-  plans: ReadonlyMap<string, FailoverRecord>,
+  request: Consent & { readonly plans: ReadonlyMap<string, FailoverRecord> },
   counts: (record: MirrorRecord) => boolean,
-): Promise<{ readonly topic: string; readonly text: string } | undefined> {
-  const setOf = await previewSets(context, linkId, { plans })
-  for (const topic of plans.keys()) {
+): Promise<{ readonly code: WarningCode; readonly topic: string; readonly text: string } | undefined> {
+  const mirrors = [...request.plans.keys()].flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
+  const skipsOf = (record: MirrorRecord): Warning[] =>
+    uncommittedWarnings(context.desired, record).filter(({ code }) => !accepts(request, code))
+  if (!requiresCut(request) && mirrors.flatMap(skipsOf).length === 0) return undefined
+  const setOf = await previewSets(context, linkId, request)
+  for (const { mirrorTopic: topic } of mirrors) {
     const record = context.desired.mirror(linkId, topic)
-    const { set, isConsistent, reason } = (record && counts(record) ? setOf(record)?.consistency : undefined) ?? {}
-    if (isConsistent === false)
-      return { topic, text: `the consistency set "${set}" would not fail over exactly once: ${reason}` }
+    if (!record || !counts(record)) continue
+    const { consistency, cut } = setOf(record) ?? {}
+    const { set, isConsistent, reason } = consistency ?? {}
+    const text = `the consistency set "${set}" would not fail over exactly once: ${reason}`
+    if (isConsistent === false && requiresCut(request)) return { code: 'CUT_NOT_USED', topic, text }
+    const [skip] = cut ? skipsOf(record) : []
+    if (skip) return { code: skip.code, topic, text: skip.message }
   }
   return undefined
 }
