@@ -81,8 +81,6 @@ export interface FailoverRecoveryRecord {
   readonly omitsUnreplicated: boolean
   /** The link sets offsets in this topic. */
   readonly setsOffsets: boolean
-  /** This mirror keeps records that the source has deleted. Only the report of release 0.6.0 reads it. */
-  readonly trailsLogStart: boolean
 }
 
 /** What is known of one group in one topic. The plan finds the first two, and the run finds the others. */
@@ -215,7 +213,8 @@ export const failoverFields = struct({
       offsetSyncMs: float64(),
       omitsUnreplicated: bool(),
       setsOffsets: bool(),
-      trailsLogStart: bool(),
+      // Unused. It keeps the layout of release 0.6.0.
+      trailsLogStart: bool({ default: false }),
     }),
     {},
   ),

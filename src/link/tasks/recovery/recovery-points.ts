@@ -272,7 +272,7 @@ export class RecoveryPoints {
   }
 
   /** True if a partition of the mirror keeps records that its source has deleted, until a later round is stored. */
-  trailsLogStart(record: MirrorRecord): boolean {
+  #trailsLogStart(record: MirrorRecord): boolean {
     return record.startOffsets.some((_, partition) => this.#reportOf(record, partition)?.trailsLogStart)
   }
 
@@ -285,7 +285,7 @@ export class RecoveryPoints {
     const isRenewalDue = (): boolean =>
       storedMs <= term.changedMs ||
       nowMs - term.savedMs >= RENEWAL_MS ||
-      desired.mirrorsOf(this.#linkId).some(record => this.trailsLogStart(record))
+      desired.mirrorsOf(this.#linkId).some(record => this.#trailsLogStart(record))
     if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue())) return
     const { unflushed } = this.#mirrored
     if (nowMs - term.savedMs < unflushed.spacingMs) return

@@ -76,10 +76,6 @@ export async function planRecovery(
   return {
     point: { timeMs: pointMs, heldBackBy },
     protects: chosen.protects,
-    of: record => ({
-      ...ofRequest,
-      setsOffsets: hasSourceOffsets(record),
-      trailsLogStart: points.trailsLogStart(record),
-    }),
+    of: record => ({ ...ofRequest, setsOffsets: hasSourceOffsets(record) }),
   }
 }
