@@ -26,6 +26,15 @@ export const RETENTION_KEYS = ['retention.ms', 'retention.bytes'] as const
 export const keepsLess = (value: string, other: string): boolean =>
   Number(value) >= 0 && (Number(other) < 0 || Number(value) < Number(other))
 
+const GRACE_MS = 12 * 3_600_000
+
+/**
+ * When a mirror stops, an unread record from before this time is too close to its expiry. A group needs 12 hours to
+ * start and catch up, or half of `retention.ms` if that is longer.
+ */
+export const expiringBeforeMs = (retentionMs: number, nowMs: number): number =>
+  Math.floor(nowMs - retentionMs + Math.max(GRACE_MS, retentionMs / 2))
+
 interface PartitionExtent {
   readonly sizeBytes: number
   readonly startOffset: number

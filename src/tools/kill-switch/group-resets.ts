@@ -3,17 +3,22 @@
  * an unclean election an offset can lie beyond the end, and its group would skip new records.
  */
 
+import { commitWithoutMember } from '../../adapters/destination/group-commit.ts'
 import { mapBounded } from '../../core/async/bounded-work.ts'
 import { messageOf } from '../../core/errors.ts'
+import { listed } from '../../core/listed.ts'
 import { leavingText, membersText } from '../../core/vocabulary/group-members.ts'
 import { type Acceptance, accepts, howToAccept } from '../../core/vocabulary/losses.ts'
-import { alterShareOffsets, commitOffsets } from '../../kafka/client/group-changes.ts'
+import { alterShareOffsets, commitOffsets, removeMembers } from '../../kafka/client/group-changes.ts'
 import { describeShareGroupOffsets, hasOffset } from '../../kafka/client/group-requests.ts'
 import { perBroker } from '../../kafka/client/shared-requests.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import type { GroupOffset } from '../../link/ports/index.ts'
 import type { DesiredState } from '../../link/state/desired-state.ts'
 import type { WrittenOffset } from '../../link/state/records/group-offsets-record.ts'
-import { checkCall, checkResult, type HostCluster } from '../host-cluster/host-cluster.ts'
+import { hasLastingMembers } from '../../link/tasks/groups/commit-over-members.ts'
+import { NAMED_OFFSETS_MAX } from '../../link/tasks/recovery/uncovered-groups.ts'
+import { checkCall, checkResult, type HostCluster, transientError } from '../host-cluster/host-cluster.ts'
 import type { Rewind } from './rewind-points.ts'
 import type { TopicPlan } from './topic-plan.ts'
 
@@ -65,7 +70,7 @@ export async function resetGroups(
       ...(target && target.offset < end
         ? [{ ...place, offset: target.offset, metadata: target.metadata, synced }]
         : []),
-      ...(own.offset > end ? [{ ...place, offset: end, metadata: '' }] : []),
+      ...(Math.max(...synced) > end ? [{ ...place, offset: end, metadata: '' }] : []),
     ]
   }
   const warnings: string[] = []
@@ -75,7 +80,8 @@ export async function resetGroups(
     if (limits.length === 0) return []
     const isShare = written.some(({ source }) => source?.isShare)
     try {
-      const offsets = await cluster.retrying(() => lower(cluster, { group, isShare, limits }, request))
+      const { offsets, left } = await cluster.retrying(() => lower(cluster, { group, isShare, limits }, request))
+      if (left.length > 0) warnings.push(leftWarning(topic.name, group, left))
       return offsets.length > 0 ? [{ group, offsets }] : []
     } catch (error) {
       const code = limits.every(({ synced }) => synced) ? 'GROUPS_NOT_REWOUND' : 'GROUP_SKIPS_RECORDS'
@@ -89,31 +95,50 @@ export async function resetGroups(
   return { resets: resets.flat(), warnings }
 }
 
-/** Resolves to the offsets that change. */
+const leftWarning = (topic: string, group: string, left: readonly GroupOffset[]): string =>
+  `In "${topic}", group ${JSON.stringify(group)} is not rewound, because a client has committed for it on this cluster. ` +
+  'Its output may be missing. To repeat it, reset the group with kafka-consumer-groups.sh to ' +
+  `${listed(
+    left.map(({ partition, offset }) => `${offset} in partition ${partition}`),
+    NAMED_OFFSETS_MAX,
+  )}.`
+
+interface Lowered {
+  readonly offsets: GroupOffset[]
+  /** The rewinds that a client's commit has prevented. */
+  readonly left: GroupOffset[]
+}
+
+/** Removes early members, as a failover does. If they join again before the commit, the error is transient. */
 async function lower(
   cluster: HostCluster,
   { group, isShare, limits }: { readonly group: string; readonly isShare: boolean; readonly limits: readonly Limit[] },
   { validateOnly }: ResetRequest,
-): Promise<GroupOffset[]> {
+): Promise<Lowered> {
   const coordinator = await cluster.coordinatorOf(group)
   const shareStarts = () => perBroker(cluster.kafka.connections, describeShareGroupOffsets)(coordinator, group)
   const present = await (isShare ? checkCall(shareStarts(), 'read the start offsets') : cluster.groupOffsets(group))
   for (const result of present) checkResult(result, 'read the offsets')
-  const offsets = present.filter(hasOffset).flatMap(({ topic, partition, offset }) => {
-    const limit = limits.find(
-      each =>
-        each.topic === topic &&
-        each.partition === partition &&
-        offset > each.offset &&
-        (each.synced?.includes(offset) ?? true),
-    )
-    return limit ? { topic, partition, offset: limit.offset, metadata: limit.metadata } : []
-  })
-  if (offsets.length === 0) return []
-  const { hasMembers, members } = await cluster.members(group)
-  if (hasMembers) throw new Error(`it has members${membersText(members)}. ${leavingText(members)}`)
-  if (validateOnly) return offsets
-  const codes = await cluster.send(coordinator, to => (isShare ? alterShareOffsets : commitOffsets)(to, group, offsets))
-  for (const errorCode of codes) checkResult({ errorCode }, 'commit offsets')
-  return offsets
+  const lowered: Lowered = { offsets: [], left: [] }
+  for (const { topic, partition, offset } of present.filter(hasOffset)) {
+    const below = limits.filter(each => each.topic === topic && each.partition === partition && offset > each.offset)
+    const limit = below.find(({ synced }) => synced?.includes(offset) ?? true)
+    if (limit) lowered.offsets.push({ topic, partition, offset: limit.offset, metadata: limit.metadata })
+    if (below[0] && below[0] !== limit) lowered.left.push(below[0])
+  }
+  const { offsets } = lowered
+  if (offsets.length === 0) return lowered
+  const membership = await cluster.members(group)
+  const { hasMembers, members } = membership
+  const inUse = `it has members${membersText(members)}. ${leavingText(members)}`
+  if (hasLastingMembers(membership)) throw new Error(inUse)
+  if (validateOnly) return lowered
+  if (hasMembers) await cluster.send(coordinator, to => removeMembers(to, group, members))
+  const commit = (some: readonly GroupOffset[]): Promise<number[]> =>
+    cluster.send(coordinator, to => (isShare ? alterShareOffsets : commitOffsets)(to, group, some))
+  const outcome = await commitWithoutMember({ groupId: group, offsets }, commit)
+  if (outcome.kind === 'in-use') throw transientError(inUse)
+  if (outcome.kind === 'committed') return lowered
+  if (outcome.kind === 'failed') checkResult({ errorCode: ErrorCode.NONE, ...outcome }, 'commit offsets')
+  throw new Error(outcome.message)
 }

@@ -5,6 +5,7 @@ import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import { messageOf } from '../../core/errors.ts'
 import {
   bytesAtRisk,
+  expiringBeforeMs,
   RETENTION_KEYS,
   type RetentionLimits,
   retentionLimits,
@@ -84,10 +85,12 @@ async function retentionAtRisk(
   const sizeOf = perBroker(cluster.kafka.connections, partitionSizes)
   const sizeAt = async ({ leaderId: leader, partitionIndex: partition }: (typeof partitions)[number]) =>
     [partition, await sizeOf(leader, { topic: name, partition, leader })] as const
-  const oldestKeptMs = Date.now() - limits.retentionMs
-  const [starts, kept, ends, sizes] = await Promise.all([
+  const offsetsFrom = (timeMs: number) =>
+    offsetsAt(limits.retentionMs < 0 || timeMs <= 0 ? 'earliest' : { timestampMs: BigInt(timeMs) })
+  const [starts, kept, lasting, ends, sizes] = await Promise.all([
     offsetsAt('earliest'),
-    offsetsAt(limits.retentionMs < 0 || oldestKeptMs <= 0 ? 'earliest' : { timestampMs: BigInt(oldestKeptMs) }),
+    offsetsFrom(Date.now() - limits.retentionMs),
+    offsetsFrom(expiringBeforeMs(limits.retentionMs, Date.now())),
     offsetsAt('latest'),
     checkCall(Promise.all(partitions.map(sizeAt)), 'describe log directories').then(all => new Map(all)),
   ])
@@ -99,11 +102,11 @@ async function retentionAtRisk(
     }
     const offsets = { startOffset: known(starts), keptOffset: known(kept), endOffset: known(ends) }
     risk.bytes += bytesAtRisk({ ...offsets, sizeBytes: known(sizes) }, limits)
-    const { startOffset, keptOffset, endOffset } = offsets
+    const { startOffset, endOffset } = offsets
     const from = Math.max(startOffset, unread.get(index) ?? endOffset)
     if (from >= endOffset) continue
     const sizeBytes = (known(sizes) * (endOffset - from)) / (endOffset - startOffset)
-    risk.unreadBytes += bytesAtRisk({ startOffset: from, keptOffset, endOffset, sizeBytes }, limits)
+    risk.unreadBytes += bytesAtRisk({ startOffset: from, keptOffset: known(lasting), endOffset, sizeBytes }, limits)
   }
   return risk
 }

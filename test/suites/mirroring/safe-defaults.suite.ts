@@ -140,16 +140,16 @@ test('a cutover in client mode is not ready while an old kafka-python reads a to
 const billingHere = async (): Promise<number | undefined> =>
   (await here.call<Record<string, number[]>>('admin-groups', { op: 'offsets', group: 'billing' }))['orders-0']?.[0]
 
-test('the kill switch rewinds a group to the recovery point, and keeps the records that it must read', {
+test('the kill switch rewinds a group despite an early member, and keeps the records that are about to expire', {
   skip,
-}, async () => {
+}, async t => {
   const node = nodes.joined
   const link = MirrorLink.of(node, 'west')
   await there.createTopic('orders', { configs: { 'retention.ms': String(HOUR_MS) } })
   await there.createTopic('invoices')
   for (const topic of ['orders', 'invoices']) await eventually(() => link.mirror(topic))
   const work = async (count: number, end: number): Promise<void> => {
-    await there.produce('orders', { generate: { count, timestamp: Date.now() - 2 * HOUR_MS } })
+    await there.produce('orders', { generate: { count, timestamp: Date.now() - HOUR_MS / 2 } })
     await there.produce('invoices', { generate: { count } })
     await commit('billing', { 'orders-0': end })
     await eventually(async () => strictEqual(await billingHere(), end))
@@ -165,13 +165,9 @@ test('the kill switch rewinds a group to the recovery point, and keeps the recor
   await Promise.all(Object.values(nodes).map(each => each.stop()))
 
   const killSwitch = `kill-switch orders invoices --force --bootstrap-server ${here.bootstrap}`
-  const leave = await join(here, 'billing', 'orders')
-  try {
-    match(await run(node, killSwitch, 3), /"orders" cannot .*"billing" .* has members .*--accept GROUPS_NOT_REWOUND/)
-    match(await run(node, `${killSwitch} --dry-run --accept GROUPS_NOT_REWOUND`), /"orders" would become writable/)
-  } finally {
-    await leave()
-  }
+  t.after(await join(here, 'billing', 'orders'))
+  match(await run(node, `${killSwitch} --dry-run`), /"orders" would become writable/)
+  strictEqual(await billingHere(), 40)
   const output = await run(node, killSwitch)
   match(output, /"orders" is now writable.*Reset group: "billing" to 10 in partition 0/)
   match(output, /"orders" keeps unlimited retention.*set retention.ms=3600000/)

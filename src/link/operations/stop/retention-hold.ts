@@ -7,7 +7,7 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { within } from '../../../core/async/time-limit.ts'
 import { listed } from '../../../core/listed.ts'
-import { retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
+import { expiringBeforeMs, retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { type BatchHeader, isControl } from '../../../kafka/protocol/batches/batch-header.ts'
 import { scanBatches } from '../../../kafka/protocol/batches/batch-scan.ts'
@@ -24,8 +24,6 @@ import { kindOf } from '../../tasks/groups/group-kinds.ts'
 export type HoldContext = Pick<OperationContext, 'desired' | 'destination' | 'topicConfigs' | 'clock'>
 
 export const RETENTION_HOLD_POLL_MS = 10_000
-/** Without a hold, a group has this long to read a record after the stop, or half of `retention.ms` if that is longer. */
-const GRACE_MS = 12 * 3_600_000
 /** A log that takes longer counts as one whose records are about to expire. */
 const READ_MS = 2000
 const READ_BYTES = 1 << 14
@@ -53,7 +51,7 @@ export async function planRetentionHold(
   const { destination, clock } = context
   if (limitOf('cleanup.policy')?.includes('delete') === false) return undefined
   const { retentionMs, retentionBytes } = retentionLimits(limitOf)
-  const cutoffMs = clock.nowMs() - retentionMs + Math.max(GRACE_MS, retentionMs / 2)
+  const cutoffMs = expiringBeforeMs(retentionMs, clock.nowMs())
   // Retention deletes from the front, so only a group's first unread record counts.
   const isOld = async ({ partition, offset }: Position): Promise<boolean> => {
     const unread = await firstUnread(await destination.openLog(record.topicId, partition), offset)
