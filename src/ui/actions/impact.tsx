@@ -63,7 +63,7 @@ function TopicRow({ row }: { readonly row: AlterRow }) {
   const waits = row.partitions.flatMap(({ waiting_for: what }) => (what === null ? [] : [what]))
   return (
     <tr>
-      <td class="mono">{row.mirror_topic_name}</td>
+      <td class="mono topic-cell">{row.mirror_topic_name}</td>
       <td class="figure">{isRefused(row) ? '–' : numberText(behind)}</td>
       {isNarrow.value ? null : <td class="figure">{isRefused(row) ? '–' : numberText(end)}</td>}
       <td>{isRefused(row) ? <span class="bad-text">{row.error_message}</span> : (waits[0] ?? 'ready')}</td>

@@ -116,7 +116,7 @@ function Options({ draft, change }: OptionsProps) {
       <div class="stack tight whole">
         {flag('strict', 'Treat warnings as failures')}
         {flag('allowLockout', 'Proceed although active clients lose their access')}
-        {flag('blockWrites', 'Block producers at the source with a DENY ACL')}
+        {flag('blockWrites', 'Block producers at the source with a DENY ACL, and fail if that is not possible')}
         {draft.blockWrites ? null : flag('declinesBlock', 'Set no write block, even where that is safe')}
       </div>
       {draft.blockWrites ? (
