@@ -1,6 +1,6 @@
 /** Verbs on mirrors from the command line: what they send, ask and print. */
 
-import { doesNotMatch, match, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
+import { doesNotMatch, match, ok, partialDeepStrictEqual, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { coded } from '../core/vocabulary/warnings.ts'
 import { FakeEngine, fakeMirror } from '../rest/fakes/fake-engine.ts'
@@ -176,4 +176,21 @@ test('the result of an action that moves clients says that they must restart', a
   doesNotMatch(await stderrOf('pause'), restart)
   engine.rows = [{ ...row, errorCode: 400, errorMessage: 'no' }]
   doesNotMatch(await stderrOf('promote', '--force'), restart)
+})
+
+test('a promote prints a reason of all partitions once, and its wait fails when the node withdraws it', async () => {
+  const engine = new FakeEngine()
+  engine.mirrors = [fakeMirror('orders')]
+  const [lag] = fakeMirror('orders').lags
+  ok(lag)
+  const waiting = { endOffset: 5, stopOffset: null, lastKnownLag: null, waitingFor: 'a producer' }
+  const lags = [0, 1].map(partition => ({ ...lag, partition }))
+  const partitions = [0, 1].map(partition => ({ ...waiting, partition }))
+  engine.rows = [
+    { mirrorTopicName: 'orders', errorCode: null, errorMessage: null, openTransactions: 0, lags, partitions },
+  ]
+  const { code, out, err } = await lockstep(engine, 'mirror promote orders --link west --force --wait=5s'.split(' '))
+  strictEqual(code, 1)
+  match(out, /a producer\n.*\(as above\)\n/)
+  match(err, /Error: these topics are not STOPPED: orders\nHint: .*\slockstep mirror history orders/)
 })

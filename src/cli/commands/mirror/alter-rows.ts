@@ -37,7 +37,11 @@ const COLUMNS: readonly Column<Row>[] = [
 
 export function printAlterRows(context: CommandContext, result: readonly AlterRow[], isDry: boolean): void {
   const columns = context.format === 'human' ? COLUMNS : [...COLUMNS, ...topicColumns(result)]
-  printRows(context, result.flatMap(rowsOf), { columns, empty: 'No mirror topic matched.' })
+  const rows = result.flatMap(rowsOf)
+  printRows(context, context.format === 'human' ? rows.map(withoutRepetition) : rows, {
+    columns,
+    empty: 'No mirror topic matched.',
+  })
   if (context.format !== 'human') return
   printGroupAges(context, result)
   printSplitTransactions(context, result)
@@ -46,6 +50,13 @@ export function printAlterRows(context: CommandContext, result: readonly AlterRo
     printText(context.terminal, note)
   }
   printWarnings(context, dryRunWarnings(result))
+}
+
+/** All partitions of a topic wait for its producers, and that reason takes seven lines of a narrow screen. */
+function withoutRepetition(row: Row, index: number, rows: readonly Row[]): Row {
+  const above = rows[index - 1]
+  const isRepeated = row.waitingFor !== '' && above?.topic === row.topic && above.waitingFor === row.waitingFor
+  return isRepeated ? { ...row, waitingFor: '(as above)' } : row
 }
 
 /** JSON and YAML have no notes below the table, so each row carries its topic's findings, if there are any. */

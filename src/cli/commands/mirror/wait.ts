@@ -68,7 +68,10 @@ async function followUntil(
     const { pending, failed } = error
     // Among topics that stop together, those without lag only wait for the others.
     const blocker = pending.find(name => last?.get(name)?.max_lag) ?? pending[0]
-    const message = pending.length === 0 ? error.message : `${error.message}\nHint: ${hint(`describe ${blocker}`)}`
+    const ended = failed.find(name => last?.has(name))
+    const cause = ended && `See the cause with: lockstep mirror history ${ended} --link ${link}`
+    const advice = pending.length === 0 ? cause : hint(`describe ${blocker}`)
+    const message = advice ? `${error.message}\nHint: ${advice}` : error.message
     throw pending.length + failed.length === topics.length ? new Error(message) : new PartlyFailed(message)
   }
 }
