@@ -68,6 +68,19 @@ test('a group that had a member before its first sync gets its offset', async ()
   equal(fixture.offsetOf('late'), 60)
 })
 
+for (const hasLeft of [false, true])
+  test(`a new link coordinator sets that offset without the source (member has left: ${hasLeft})`, async () => {
+    const fixture = await RecoveryFixture.start()
+    join(fixture, 'late')
+    commitAtSource(fixture, 'late', { 'orders/1': 60 })
+    await fixture.pass(65)
+    fixture.loseSource()
+    if (hasLeft) fixture.cluster.groups.delete('late')
+    await fixture.start()
+    await fixture.failOver()
+    equal(fixture.offsetOf('late'), 60)
+  })
+
 test("a member's own commit stays, and the failover names the offset to reset it to", async () => {
   const fixture = await RecoveryFixture.start()
   await lag(fixture)
