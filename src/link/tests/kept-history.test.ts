@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
+import { StatusContents } from '../remote/status/status-contents.ts'
 import { historyEndOf } from '../tasks/reversal/kept-history.ts'
 
 const MODES = ['standalone', 'joined', 'client'] as const
@@ -181,6 +182,20 @@ for (const [name, prepare] of Object.entries(SHORTENING)) {
     deepEqual([fixture.east.status('orders'), startsAt(fixture.east)], ['ACTIVE', [0, 0]])
   })
 }
+
+test('a restore names the shorter retention also after a failover by release 0.6.0', async t => {
+  const fixture = await keptShorter(t)
+  await act(fixture, fixture.west, 'failover')
+  const { stopPoints } = StatusContents.prototype
+  t.mock.method(
+    StatusContents.prototype,
+    'stopPoints',
+    function (this: StatusContents, ...of: Parameters<typeof stopPoints>) {
+      return stopPoints.apply(this, of).map(({ logStartOffset: _, ...point }) => point)
+    },
+  )
+  equal((await responded(fixture, runAction(fixture.east, 'truncate-and-restore')))?.lossCode, 'RECORDS_DELETED')
+})
 
 test('without a log start offset in the stop point, all that the source lacks is history', () => {
   equal(historyEndOf({ logStartOffset: 2, sourceStart: 9, point: { ofSource: false }, knownEnd: 5 }), 9)
