@@ -58,6 +58,8 @@ export interface CutoverRecord {
   readonly hadSteadyWriters: boolean
   /** The mirror topics that must stay quiet for longer than their producers have paused, whatever the quiet period. */
   readonly awaitedTopics: readonly string[]
+  /** The loss codes that the request has accepted for its promote. */
+  readonly acceptedLosses: readonly string[]
   /** The node began the cutover to block the producers of a promote that was already pending. */
   readonly isOfPromote: boolean
   /** Until then, a CreateAcls request that had no response may still take effect. Otherwise -1. */
@@ -123,6 +125,7 @@ export interface UnblockResult {
 }
 
 type Bookkeeping =
+  | 'acceptedLosses'
   | 'awaitedTopics'
   | 'isOfPromote'
   | 'liftedMs'

@@ -93,12 +93,14 @@ function entered(record: MirrorRecord, state: MirrorTopicState, detail: Transiti
   if (state === 'none') return undefined
   const { event, reason, timeMs } = detail
   const { failover: _planned, stopResult: _found, failoverReport: _reported, ...withoutReport } = record
-  const { promoteHold: _ended, acceptsSourceWrites: _spent, ...kept } = record.stopping ? record : withoutReport
+  const { promoteHold: _ended, acceptedLosses, ...kept } = record.stopping ? record : withoutReport
   const { fence: _removed, operatorAcls: _merged, ...unfenced } = kept
   const { retryWindow: _closed, retentionHold: _synced, ...converted } = { ...kept, convertedMs: timeMs }
   const becomesMirror = isOrdinaryLog(record.state) && !isOrdinaryLog(state)
   return {
     ...(state === 'STOPPED' ? unfenced : becomesMirror ? converted : kept),
+    // A reverse goes on as a promote.
+    ...(state === 'PENDING_STOPPED' && acceptedLosses && { acceptedLosses }),
     state,
     stateEpoch: record.stateEpoch + 1,
     stateTimeMs: timeMs,

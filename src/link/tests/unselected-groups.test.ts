@@ -2,8 +2,10 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction, MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
-import { type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { writeOffsets } from '../fakes/fake-groups.ts'
 import { commitAtSource, here, mirroring, round } from '../fakes/groups-fixture.ts'
+import { mirroredPeers, responded, runAction } from '../fakes/reversed-peers.ts'
 
 const ENABLE = 'consumer.offset.sync.enable'
 const FILTERS = 'consumer.offset.group.filters'
@@ -88,3 +90,68 @@ test('a failover is not refused, and its dry run names the group', async t => {
   match(row?.warnings?.find(({ code }) => code === 'GROUPS_NOT_SELECTED')?.message ?? '', /billing/)
   deepEqual(await refusals(fixture, {}, 'failover'), [null, null])
 })
+
+async function pass(fixture: EngineFixture, seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    await fixture.mirrorAll(1)
+    await fixture.clock.advance(1000)
+  }
+}
+
+const CLICKS = { selection: { names: ['clicks'] } }
+
+/** `audit` first commits in `clicks` while `request` waits for the mirror. */
+async function withLateGroup(t: TestContext, request: (fixture: EngineFixture) => Promise<unknown>) {
+  const fixture = await linked(t)
+  await pass(fixture, 3)
+  fixture.source.stalled.add('clicks')
+  fixture.source.topics.get('clicks')?.partitions[0]?.append(batchAt(0, 3))
+  await Promise.all([request(fixture), pass(fixture, 3)])
+  commitAtSource(fixture, 'audit', { 'clicks/0': 1 })
+  fixture.source.stalled.clear()
+  await pass(fixture, 90)
+  return { fixture, clicks: () => fixture.engine.describeMirror('west', 'clicks') }
+}
+
+const promote = ({ engine }: EngineFixture, accept: readonly string[] = []) =>
+  engine.alterMirrors('west', 'promote', { ...CLICKS, validateOnly: false, accept })
+
+test('a pending promote waits for a decision about a group that has appeared since its request', async t => {
+  const { fixture, clicks } = await withLateGroup(t, promote)
+  match(`${clicks().status} ${clicks().reason}`, /^PENDING_STOPPED .*: audit\. .*--accept GROUPS_NOT_SELECTED/)
+  await promote(fixture, ['GROUPS_NOT_SELECTED'])
+  await pass(fixture, 5)
+  equal(clicks().status, 'STOPPED')
+})
+
+test('a cutover rolls back for a group that has appeared since its request', async t => {
+  const { fixture, clicks } = await withLateGroup(t, ({ engine }) => engine.cutovers.begin('west', CLICKS))
+  await pass(fixture, 60)
+  const { state, rollbackReason } = fixture.engine.cutovers.describe('west')
+  match(`${state} ${clicks().status} ${rollbackReason}`, /^ROLLED_BACK ACTIVE .*could skip records: audit\./)
+})
+
+test('a cutover keeps the losses that its request has accepted, also on a new coordinator', async t => {
+  const { fixture } = await withLateGroup(t, async fixture => {
+    await fixture.engine.cutovers.begin('west', { ...CLICKS, accept: ['GROUPS_NOT_SELECTED'] })
+    await fixture.start()
+  })
+  equal(fixture.engine.cutovers.describe('west').state, 'COMPLETED')
+})
+
+for (const [accept, status] of [
+  [[], 'PENDING_STOPPED'],
+  [['GROUPS_NOT_SELECTED'], 'STOPPED'],
+] as const)
+  test(`a reverse that accepts [${accept}] is ${status} if a group appears after its request`, async t => {
+    const fixture = await mirroredPeers()
+    t.after(() => fixture.stop())
+    const { east, west } = fixture
+    const delivery = t.mock.method(east.asSource, 'deliver', async () => {})
+    east.write('orders', batchAt(3, 2))
+    equal((await responded(fixture, runAction(west, 'reverse-and-start-mirror', { accept })))?.errorMessage, null)
+    writeOffsets(east.cluster.groups, 'audit', [{ topic: 'orders', partition: 0, offset: 1, metadata: '' }])
+    delivery.mock.restore()
+    await fixture.pass(90_000, 1000)
+    equal(west.status('orders'), status)
+  })

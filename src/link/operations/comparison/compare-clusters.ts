@@ -20,10 +20,11 @@ import { type OperationContext, requireRunning } from '../../runtime/operation-c
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
+import { unselectedLosses } from '../../tasks/groups/unselected-groups.ts'
 import { accessFindings } from './read-access.ts'
 import { type GroupConfigsQuery, readGroupConfigs } from './read-group-configs.ts'
 import { excludedGroups, leftoverGroups } from './unmatched-groups.ts'
-import { lossFindings, readUnselectedGroups, unselectedLosses } from './unselected-groups.ts'
+import { lossFindings, readUnselectedGroups } from './unselected-groups.ts'
 
 export type ComparisonContext = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>
 

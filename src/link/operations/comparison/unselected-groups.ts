@@ -1,85 +1,27 @@
-/**
- * Finds the groups that read mirrored topics at the source, and that the link neither syncs nor excludes. They would
- * have no offsets on this cluster, so `auto.offset.reset` could make them skip records. A promote, a reverse, a
- * cutover, a drill and `status` all ask here.
- */
+/** Reads the groups that a link neither syncs nor excludes, for a request. */
 import { messageOf } from '../../../core/errors.ts'
-import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
 import { finding } from '../../../core/vocabulary/findings.ts'
-import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
-import { decidesEveryGroup, decidesGroup } from '../../config/group-selection.ts'
 import { type OperationContext, requireLink, requireRunning } from '../../runtime/operation-context.ts'
-import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
-import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { groupKinds } from '../../tasks/groups/group-kinds.ts'
-import { isSyncedBack } from '../../tasks/groups/standby-commits.ts'
+import {
+  findUnselectedGroups,
+  incomplete,
+  type UnselectedGroups,
+  unselectedLosses,
+} from '../../tasks/groups/unselected-groups.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'runtime'>
 
-export interface UnselectedGroups {
-  /** By source topic. */
-  readonly readers: ReadonlyMap<string, readonly string[]>
-  /** Why there may be more, with the remedy. */
-  readonly unknown?: string | undefined
-}
-
-const SELECT = 'name them in --groups or --exclude-groups of lockstep link update'
-
-const isLocksteps = (groupId: string): boolean => groupId.startsWith('__lockstep') || groupId.startsWith(CANARY_PREFIX)
-
-/** Never rejects. It sends no request if the link's properties decide about every group. */
+/** Never rejects. */
 export async function readUnselectedGroups(context: Context, linkId: Uuid): Promise<UnselectedGroups> {
-  const readers = new Map<string, string[]>()
-  const incomplete = (cause: string): string =>
-    `Whether unsynced groups read mirrored topics is unknown: ${cause}. Repeat the request when the source can list its groups.`
   try {
     const { runtime, source } = requireRunning(context, linkId)
-    const { configs } = runtime
-    if (decidesEveryGroup(configs)) return { readers }
-    const [isDecided, sides] = [decidesGroup(configs), runtime.sides()]
-    const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
-    const { groups, problem } = await source.whileResponding(() => source.listGroups(signal))
-    // A group that the peer syncs back runs on this cluster, and has its offsets here.
-    const open = groups.filter(
-      ({ groupId }) => !(isDecided(groupId) || isLocksteps(groupId) || isSyncedBack(sides, groupId)),
-    )
-    const reads = await source.whileResponding(() =>
-      Promise.all(
-        groupKinds.map(kind => {
-          const ids = open.filter(kind.keeps).map(({ groupId }) => groupId)
-          return ids.length > 0 ? kind.atSource(source, ids, signal) : undefined
-        }),
-      ),
-    )
-    for (const read of reads)
-      for (const [groupId, offsets] of read?.offsets ?? []) {
-        const places = [...offsets, ...(read?.unknown?.get(groupId) ?? [])]
-        for (const topic of new Set(places.map(place => place.topic))) readers.getOrInsert(topic, []).push(groupId)
-      }
-    const unread = reads.flatMap(read => [...(read?.failures.keys() ?? [])]).sort()
-    const ofUnread =
-      `These groups are not synced, and whether they read mirrored topics is unknown: ${listed(unread)}. ` +
-      `Grant the link DESCRIBE on them at the source, or ${SELECT}.`
-    return { readers, unknown: problem ? incomplete(problem.message) : unread.length > 0 ? ofUnread : undefined }
+    return await findUnselectedGroups({ source, configs: runtime.configs, sides: () => runtime.sides() })
   } catch (error) {
-    return { readers, unknown: incomplete(messageOf(error)) }
+    return { readers: new Map(), unknown: incomplete(messageOf(error)) }
   }
-}
-
-/** What the groups can lose if the applications of these mirrors move to this cluster. */
-export function unselectedLosses({ readers, unknown }: UnselectedGroups, mirrors: readonly MirrorRecord[]): Warning[] {
-  const running = mirrors.filter(hasRemotePrimary)
-  const groups = [...new Set(running.flatMap(({ sourceTopic }) => readers.get(sourceTopic) ?? []))].sort()
-  const skip =
-    `These groups read mirrored topics, but would have no offsets on this cluster, and could skip records: ${listed(groups)}. ` +
-    `To sync them or to leave them out, ${SELECT}.`
-  return [
-    ...coded('GROUPS_NOT_SELECTED', groups.length > 0 && skip),
-    ...coded('GROUPS_UNKNOWN', running.length > 0 && unknown),
-  ]
 }
 
 export const lossFindings = (status: Finding['status'], losses: readonly Warning[]): Finding[] =>

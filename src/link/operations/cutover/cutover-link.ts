@@ -2,6 +2,7 @@
 import type { Clock } from '../../../core/async/clock.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { AlterMirrorRow } from '../../api/engine-api.ts'
+import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { Destination, SourceCluster } from '../../ports/index.ts'
 import { hasStopped, phaseOf } from '../../state/records/mirror-phase.ts'
@@ -44,6 +45,8 @@ export interface DrivenLink extends CutoverLink {
   readonly creations: AclCreations
   /** Requests the promote of the mirrors that are not stopped, together. */
   promote(): Promise<void>
+  /** An error that blocks the pending promote. */
+  promoteError(): TaskError | undefined
   /** Says why a producer may still be writing to one of the cutover's `awaitedTopics`. */
   recentProducer(): Promise<string | undefined>
   /** Runs the partition sync now. */

@@ -134,7 +134,7 @@ async function promote(link: DrivenLink, cutover: CutoverRecord, drain: Drain): 
   if (mayRollBack(link, cutover)) await drain.recheck(link, cutover)
   const pending = link.mirrors.filter(({ state }) => state !== 'STOPPED').length
   if (pending === 0) return undefined
-  const [blocker] = schemaBlockers(link)
+  const blocker = schemaBlockers(link)[0] ?? link.promoteError()
   const cause = blocker ? ` (${blocker.message})` : ''
   return `${pending} of ${link.mirrors.length} topics are not writable yet${cause}`
 }

@@ -390,11 +390,17 @@ export class Cutovers implements CutoversApi {
     const step = (signal: AbortSignal): Promise<StepResult> => {
       const syncPartitions = () => this.#context.runtime(linkId)?.task('PartitionSync')?.start()
       const leftBehind = () => this.#leftBehind(record, cutover)
-      const promote = () => promoteUnchecked(this.#context, linkId, { topics, signal })
+      const promote = () => promoteUnchecked(this.#context, linkId, { topics, signal, accept: cutover.acceptedLosses })
       const link = this.#open(record, topics, signal)
       const recentProducer = () => this.#recentProducer(link, cutover)
+      const promoteError = () =>
+        topics.map(topic => this.#context.runtime(linkId)?.mirror(topic)?.promotion?.errors[0]).find(Boolean)
       const { creations } = run
-      return runStep({ ...link, creations, promote, recentProducer, syncPartitions, leftBehind }, cutover, run)
+      return runStep(
+        { ...link, creations, promote, promoteError, recentProducer, syncPartitions, leftBehind },
+        cutover,
+        run,
+      )
     }
     try {
       return await (isReversible() ? this.#interruptible(linkId, deadlineMs, step) : step(this.#term.signal))

@@ -6,6 +6,7 @@ import { linkError } from '../../api/errors.ts'
 import { querySource } from '../../runtime/operation-context.ts'
 import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
+import { pendingLossesOf } from '../../tasks/promotion/pending-losses.ts'
 import { checkWriteBlock } from './access-checks.ts'
 import { unboundTopics } from './block-reach.ts'
 import { type CutoverLink, QUIET_PERIOD_MS, TIMEOUT_MS } from './cutover-link.ts'
@@ -38,6 +39,7 @@ export async function planCutover(
     blocks: [],
     hadSteadyWriters: false,
     awaitedTopics: accepts(request, 'SOURCE_WRITES') ? [] : awaited.map(({ mirrorTopic }) => mirrorTopic),
+    acceptedLosses: pendingLossesOf(request),
     isOfPromote: false,
     lateAclsUntilMs: late.length > 0 ? (last?.lateAclsUntilMs ?? -1) : -1,
     lateTopics: late,

@@ -21,6 +21,7 @@ import { REFUSAL_REMEDY, refusalText } from '../../ports/index.ts'
 import type { MirrorTopicConfigs } from '../../state/mirror-topic-configs.ts'
 import { affectsAnyMirror, errorsNaming } from '../../tasks/affected-mirrors.ts'
 import { readGroups } from '../../tasks/groups/source-groups.ts'
+import { unselectedLosses } from '../../tasks/groups/unselected-groups.ts'
 import { leftoverBlocks, leftoverBlockText } from '../../views/cutover-view.ts'
 import {
   type ComparisonContext,
@@ -29,7 +30,7 @@ import {
   recordFindings,
 } from '../comparison/compare-clusters.ts'
 import type { AccessFindings, AccessOptions } from '../comparison/read-access.ts'
-import { lossFindings, readUnselectedGroups, unselectedLosses } from '../comparison/unselected-groups.ts'
+import { lossFindings, readUnselectedGroups } from '../comparison/unselected-groups.ts'
 import type { UnmirroredTopic } from '../mirrors/topics-left-behind.ts'
 import { checkAlterPermission, checkWriteBlock } from './access-checks.ts'
 import { checkBacklogs, type DrainLimits } from './backlog-check.ts'

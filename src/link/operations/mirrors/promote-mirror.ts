@@ -22,6 +22,7 @@ import { hasStopped } from '../../state/records/mirror-phase.ts'
 import { forwardingKeyOf } from '../../state/records/mirror-record.ts'
 import { transition } from '../../state/transition.ts'
 import { checkMirror, type MirrorCheck } from '../../tasks/promotion/mirror-check.ts'
+import { pendingLossesOf, withAcceptance } from '../../tasks/promotion/pending-losses.ts'
 import { isPromoted } from '../../tasks/promotion/promotion-units.ts'
 import { awaitsProducers, withRecentProducer } from '../../tasks/promotion/source-producers.ts'
 import { plannedMarkerWarnings } from '../stop/end-markers.ts'
@@ -71,7 +72,7 @@ export async function promoteMirror(
       logs: [],
     }))
     await phase.barrier()
-    await accept(context, check.record, { phase, joinUnit, acceptsWrites })
+    await accept(context, check.record, { phase, joinUnit, request })
     return warned(resultOf(check), plannedMarkerWarnings(logs))
   })
 }
@@ -83,7 +84,7 @@ export async function promoteMirror(
 export async function promoteUnchecked(
   context: Context,
   linkId: Uuid,
-  { topics, signal }: { readonly topics: readonly string[]; readonly signal: AbortSignal },
+  { topics, signal, ...request }: Acceptance & { readonly topics: readonly string[]; readonly signal: AbortSignal },
 ): Promise<void> {
   const stale = conditionOf(context.destination, 'STALE_METADATA')
   if (stale !== undefined) throw new NotLinkCoordinator(stale)
@@ -93,35 +94,29 @@ export async function promoteUnchecked(
   const names = records.map(({ mirrorTopic }) => mirrorTopic)
   const joinUnit = unitJoiner(context, linkId, names)
   const phases = new Phases(context.clock)
-  await mapAll(records, record => phases.run(phase => accept(context, record, { phase, joinUnit, signal })))
+  await mapAll(records, record => phases.run(phase => accept(context, record, { phase, joinUnit, signal, request })))
 }
 
 interface Accepting {
   readonly phase: Phase
   readonly joinUnit: JoinUnit
   readonly signal?: AbortSignal
-  readonly acceptsWrites?: boolean
+  readonly request: Acceptance
 }
 
-async function accept(
-  context: Context,
-  id: MirrorId,
-  { phase, joinUnit, signal, acceptsWrites }: Accepting,
-): Promise<void> {
+async function accept(context: Context, id: MirrorId, { phase, joinUnit, signal, request }: Accepting): Promise<void> {
   const togetherOf = await joinUnit()
   const event = { event: 'promote', reason: 'promote requested' } as const
   await context.operations.run(mirrorQueue(id), async () => {
     // A cutover that has stopped waiting for this request may have lifted its write block.
     signal?.throwIfAborted()
-    const acceptance = acceptsWrites ? ({ acceptsSourceWrites: true } as const) : {}
     await context.changes.transition(id, event, (next, before) => ({
-      ...next,
-      ...acceptance,
+      ...withAcceptance(next, request),
       together: togetherOf(before),
     }))
     // A promote that was already pending has had no transition.
-    if (acceptsWrites)
-      await context.changes.update(id, record => (isPromoted(record) ? { ...record, ...acceptance } : record))
+    if (pendingLossesOf(request).length > 0)
+      await context.changes.update(id, record => (isPromoted(record) ? withAcceptance(record, request) : record))
   })
   await phase.barrier()
   await context.reconcile()

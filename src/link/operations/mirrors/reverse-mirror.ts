@@ -26,6 +26,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { type MirrorRecord, newReversal } from '../../state/records/mirror-record.ts'
 import { previewRelease } from '../../tasks/promotion/hand-over-preview.ts'
 import { checkMirror } from '../../tasks/promotion/mirror-check.ts'
+import { withAcceptance } from '../../tasks/promotion/pending-losses.ts'
 import { peerProblem } from '../../tasks/reversal/reversal-parts.ts'
 import { shorterRetention } from '../../tasks/reversal/shorter-retention.ts'
 import { type ActionResult, waitingPartitions } from '../stop/mirror-positions.ts'
@@ -77,7 +78,7 @@ export async function reverseMirror(
     await context.changes.transition({ ...id, topicId }, { event: 'reverse', reason }, (next, before) => {
       const together = togetherOf(before)
       const of = { paused, together, sinceMs: context.clock.nowMs(), request: next.stateEpoch }
-      return { ...next, together, reversal: newReversal(of) }
+      return { ...withAcceptance(next, { accept }), together, reversal: newReversal(of) }
     })
   })
   context.runtime(id.linkId)?.task('Reversal')?.start()

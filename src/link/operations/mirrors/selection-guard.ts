@@ -3,7 +3,8 @@ import type { Uuid } from '../../../core/uuid.ts'
 import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { readUnselectedGroups, type UnselectedGroups, unselectedLosses } from '../comparison/unselected-groups.ts'
+import { type UnselectedGroups, unselectedLosses } from '../../tasks/groups/unselected-groups.ts'
+import { readUnselectedGroups } from '../comparison/unselected-groups.ts'
 
 /** `unit` has the topics that must be refused together. Rejects with UnacceptedLoss. */
 export type SelectionGuard = (unit: readonly string[]) => Promise<void>
@@ -17,7 +18,7 @@ export function selectionGuard(
   let found: Promise<UnselectedGroups> | undefined
   const verdicts = new WeakMap<readonly string[], Promise<void>>()
   const judge = async (unit: readonly string[]): Promise<void> => {
-    // The request that began an action has passed this guard.
+    // The request that began an action has passed this guard, and the Promotion task checks again before it decides.
     const mirrors = unit
       .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
       .filter(({ state }) => state !== 'PENDING_STOPPED' && state !== 'PENDING_SYNCHRONIZE')

@@ -32,6 +32,7 @@ export const cutoverFields = struct({
   awaitedTopics: list(string, { tag: 5 }),
   isOfPromote: bool({ tag: 6 }),
   liftedMs: float64({ tag: 7, default: -1 }),
+  acceptedLosses: list(string, { tag: 8 }),
 })
 
 type Stored = Omit<CutoverRecord, 'state' | 'blocks' | 'lateTopics'> & {

@@ -219,8 +219,8 @@ export interface MirrorRecord {
   readonly operatorAcls?: readonly FenceAcl[]
   /** Whether a pending promote holds forwarded requests. Absent until it first releases them, which means held. */
   readonly promoteHold?: { readonly isHeld: boolean; readonly sinceMs: number }
-  /** The request for the pending promote has accepted SOURCE_WRITES, so the promote waits for no producer. */
-  readonly acceptsSourceWrites?: true
+  /** The loss codes that the requests for the pending promote or reverse have accepted. */
+  readonly acceptedLosses?: readonly string[]
   /**
    * Present while nodes lead partitions of the stopped topic, to recognize the retries of its forwarded producers.
    * `plan` is that of the handover.

@@ -8,15 +8,16 @@ import { type Phase, Phases } from '../../../core/async/phases.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { MirrorTopic } from '../../mirror/mirror-topic.ts'
 import type { FrozenNodes } from '../../mirror/other-nodes.ts'
-import type { SourceCluster } from '../../ports/index.ts'
 import { forwardsWhileWaiting } from '../../state/forwarding-hold.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import type { SelectingLink } from '../groups/unselected-groups.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import type { SourceActivity } from '../topics/source-activity.ts'
 import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
+import { selectionErrors } from './pending-losses.ts'
 import { holdAgain, isNearlyCaughtUp, releaseIfOverdue } from './promote-hold.ts'
 import { isPromoted, type PromotionUnit, promotionUnits } from './promotion-units.ts'
 import { awaitsProducers, withRecentProducer } from './source-producers.ts'
@@ -24,9 +25,8 @@ import { awaitsProducers, withRecentProducer } from './source-producers.ts'
 type Parts = Pick<EngineParts, 'desired' | 'changes' | 'destination' | 'nodes' | 'clock' | 'forwarding'>
 
 export interface PromotionParts extends Parts, FinalSyncParts {
-  readonly link: {
+  readonly link: SelectingLink & {
     readonly linkId: MirrorRecord['linkId']
-    readonly source: SourceCluster
     readonly activity: SourceActivity
     readonly schemas: { readonly isEnabled: boolean }
     mirror(mirrorTopic: string): MirrorTopic | undefined
@@ -61,7 +61,7 @@ async function holdIfReady(parts: PromotionParts, { records, blockedBy }: Promot
     reportAll(parts, checks, blockedBy)
     return false
   }
-  const errors = await phase.once(syncUnits, parts, records)
+  const errors = await phase.once(finalErrors, parts, records)
   for (const record of records) report(parts, record, { waiting: [], errors })
   return errors.length === 0 && (await holdAgain(parts, records))
 }
@@ -72,7 +72,7 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
   const before = await mapAll(records, record => checkPromote(parts, record))
   // Errors of the last round stay visible until the final syncs have run again; otherwise the reason would alternate.
   if (!isCaughtUp(before, blockedBy)) return void reportAll(parts, before, blockedBy)
-  const errors = await phase.once(syncUnits, parts, records)
+  const errors = await phase.once(finalErrors, parts, records)
   for (const record of records) report(parts, record, { waiting: [], errors })
   if (errors.length > 0) return
   // Freeze fetching and check the source again, since it may have grown during the final syncs. Without the freeze, records
@@ -105,6 +105,12 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
   } finally {
     for (const release of releases) release()
   }
+}
+
+/** Runs the final syncs, and resolves to the errors that block each unit. */
+async function finalErrors(parts: PromotionParts, units: readonly (readonly MirrorRecord[])[]): Promise<TaskError[][]> {
+  const [ofSyncs, ofGroups] = await Promise.all([syncUnits(parts, units), selectionErrors(parts.link, units)])
+  return ofSyncs.map((errors, index) => [...errors, ...(ofGroups[index] ?? [])])
 }
 
 async function checkPromote(parts: PromotionParts, record: MirrorRecord): Promise<MirrorCheck> {

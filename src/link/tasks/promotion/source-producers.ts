@@ -10,7 +10,7 @@ import { isPromoted } from './promotion-units.ts'
 /** A reverse stops the producers itself, and a cutover records the topics whose producers it has not stopped. */
 export function awaitsProducers(desired: Pick<DesiredState, 'link'>, record: MirrorRecord): boolean {
   if (!isPromoted(record)) return true
-  if (record.acceptsSourceWrites || record.reversal !== undefined) return false
+  if (record.acceptedLosses?.includes('SOURCE_WRITES') || record.reversal !== undefined) return false
   const cutover = desired.link(record.linkId)?.cutover
   if (cutover?.state !== 'PROMOTING' || cutover.awaitedTopics.includes(record.mirrorTopic)) return true
   return !cutover.topics.some(({ mirrorTopic }) => mirrorTopic === record.mirrorTopic)
