@@ -154,4 +154,7 @@ for (const [accept, status] of [
     delivery.mock.restore()
     await fixture.pass(90_000, 1000)
     equal(west.status('orders'), status)
+    if (status !== 'STOPPED') await responded(fixture, runAction(west, 'promote', { accept: ['GROUPS_NOT_SELECTED'] }))
+    await fixture.pass(30_000, 1000)
+    deepEqual([west.status('orders'), east.status('orders')], ['STOPPED', 'ACTIVE'])
   })
