@@ -9,7 +9,7 @@ import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { finding, worstFirst } from '../../../core/vocabulary/findings.ts'
 import { healthReasons } from '../../../core/vocabulary/health-reasons.ts'
-import { accepts } from '../../../core/vocabulary/losses.ts'
+import { accepts, howToAccept } from '../../../core/vocabulary/losses.ts'
 import { distinct } from '../../../core/vocabulary/warnings.ts'
 import type { CutoverRecord, CutoverRequest, Finding, Readiness, ReadinessCheckName } from '../../api/cutover-api.ts'
 import type { AlterMirrorRow, GroupOffsetView, LinkView, MirrorView } from '../../api/engine-api.ts'
@@ -323,7 +323,9 @@ function checkPendingCommits(preview: readonly AlterMirrorRow[]): Finding[] {
 
 /** A topic that the cutover mirrors first is checked once it has its mirror. */
 async function checkUnselectedGroups({ comparison, linkId, mirrors }: CheckedLink): Promise<Finding[]> {
-  return lossFindings('FAILED', unselectedLosses(await readUnselectedGroups(comparison, linkId), mirrors))
+  const losses = unselectedLosses(await readUnselectedGroups(comparison, linkId), mirrors)
+  const refusals = losses.map(({ code, message }) => ({ code, message: `${message} ${howToAccept(code)}` }))
+  return lossFindings('FAILED', refusals)
 }
 
 async function checkSourceGroups(
