@@ -368,19 +368,23 @@ export class AdminClient {
   }
 
   /** Syncs the last offsets of a stopped source group, and excludes it. Status 409 means that it is not ready yet. */
-  moveGroup(link: string, group: string): Promise<MoveGroupResponse> {
-    return this.rest.post(`${linkPath(link)}/moved-groups`, { body: { group_id: group } })
+  moveGroup(link: string, group: string, { accept }: Acceptance = {}): Promise<MoveGroupResponse> {
+    return this.rest.post(`${linkPath(link)}/moved-groups`, { body: { group_id: group, accept } })
   }
 
   /** Configs that a link syncs cannot be changed on its mirrors. */
-  alterTopicConfigs(topic: string, updates: ConfigUpdates, { validateOnly }: ChangeOptions = {}): Promise<undefined> {
-    const body = { ...updateBody(updates), validate_only: validateOnly }
+  alterTopicConfigs(
+    topic: string,
+    updates: ConfigUpdates,
+    { validateOnly, accept }: ChangeOptions & Acceptance = {},
+  ): Promise<undefined> {
+    const body = { ...updateBody(updates), validate_only: validateOnly, accept }
     return this.rest.post(`${topicPath(topic)}/configs:alter`, { body })
   }
 
-  /** Deletes a topic with its records, which also ends its mirror. */
-  deleteTopic(topic: string, options: ChangeOptions = {}): Promise<TopicDeletionReport> {
-    return this.rest.delete(topicPath(topic), { query: reportQuery(options) })
+  /** Deletes a topic with its records, which also ends its mirror. A mirror that is the last copy needs `accept`. */
+  deleteTopic(topic: string, options: ChangeOptions & Acceptance = {}): Promise<TopicDeletionReport> {
+    return this.rest.delete(topicPath(topic), { query: { ...reportQuery(options), accept: options.accept?.join(',') } })
   }
 
   /**

@@ -33,6 +33,7 @@ import { sourceTopics } from './operations/links/source-topics.ts'
 import { MirrorFences } from './operations/mirror-fences.ts'
 import { alterMirrors } from './operations/mirrors/alter-mirrors.ts'
 import { createDiscoveredMirror, createMirror } from './operations/mirrors/create-mirror.ts'
+import { lastCopyWarnings, runningMirrorOf } from './operations/mirrors/last-copy.ts'
 import { alterOwnRetention, ownRetentionKeys } from './operations/mirrors/own-retention.ts'
 import { previewRetention } from './operations/mirrors/retention-change.ts'
 import { Reconciler } from './operations/reconciler.ts'
@@ -109,6 +110,8 @@ export class Engine implements api.LinkEngine {
   readonly previewRetention = this.#operation(previewRetention)
   readonly alterOwnRetention = this.#operation(alterOwnRetention)
   readonly ownRetentionKeys = (topic: string) => (this.replayed ? ownRetentionKeys(this.#context, topic) : [])
+  readonly mayBeMirror = (topic: string) => !this.replayed || runningMirrorOf(this.#context, topic) !== undefined
+  readonly previewDeletion = this.#operation(lastCopyWarnings)
   readonly checkGroupSelection = this.#query(checkGroupSelection)
   readonly moveGroup = this.#operation(moveGroup)
   readonly readBatches = this.#operation(readBatches)

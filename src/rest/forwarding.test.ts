@@ -227,6 +227,17 @@ test("of the changes of topic configs, only those of a mirror's own retention go
   ok(!(await isSent('POST', 'plain/configs:alter', setting('retention.ms'))))
 })
 
+test('the deletion of a mirror goes to the coordinator, unless it accepts the loss of the last copy', async t => {
+  const { app, engine, cluster } = await start(t, async () => new Response(null, { status: 204 }))
+  engine.mayBeMirror = topic => topic === 'orders'
+  const sent: number[] = []
+  for (const path of ['orders', 'orders?accept=LAST_COPY', 'plain']) {
+    await app.inject({ method: 'DELETE', url: `${BASE}/topics/${path}` })
+    sent.push(cluster.sentTo.splice(0).length)
+  }
+  deepStrictEqual(sent, [1, 0, 0])
+})
+
 test('the node list takes the traffic from the coordinator, and shows it as unknown without that node', async t => {
   const ratesAt = async ({ app }: Fixture, headers = {}): Promise<unknown[]> =>
     (await app.inject({ url: `${BASE}/nodes?include_traffic=true`, headers }))

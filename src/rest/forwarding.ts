@@ -7,11 +7,13 @@ import type { ReadableStream } from 'node:stream/web'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { fetchFailureOf } from '../core/errors.ts'
+import { accepts } from '../core/vocabulary/losses.ts'
 import { clientOf } from './authentication.ts'
 import type { RestContext } from './context.ts'
 import { CoordinatorWait } from './coordinator-wait.ts'
 import { restError } from './errors.ts'
 import { FORWARDED_HEADER, type ForwardedRequest, type Forwarding, SIGNED_TIME_HEADER } from './ports.ts'
+import { acceptanceIn } from './schemas/accepted-losses.ts'
 import type { AlterConfigsBody } from './schemas/configs.ts'
 
 /** What is about links: their own resources, and what happens to them. */
@@ -25,6 +27,13 @@ function changesOwnRetention(request: FastifyRequest, engine: RestContext['engin
   const names =
     name === undefined ? (request.body as Static<typeof AlterConfigsBody>).data.map(entry => entry.name) : [name]
   return engine.ownRetentionKeys(topic).some(key => names.includes(key))
+}
+
+/** True for the deletion of a mirror topic that the link coordinator must first compare with its source. */
+export function mayDeleteLastCopy(request: FastifyRequest, engine: RestContext['engine']): boolean {
+  if (request.method !== 'DELETE' || !request.routeOptions.url?.endsWith('/topics/:topic_name')) return false
+  const isAccepted = accepts(acceptanceIn(request.query as { accept?: string }), 'LAST_COPY')
+  return !isAccepted && engine.mayBeMirror((request.params as { topic_name: string }).topic_name)
 }
 
 /** Headers of an answer that the client gets too. */
@@ -62,7 +71,8 @@ export function forwardToCoordinator(
       if (time !== undefined) reply.header(SIGNED_TIME_HEADER, time)
       throw restError('LOGIN_REFUSED', { reason: problem })
     }
-    if (!ABOUT_LINKS.test(request.url) && !changesOwnRetention(request, engine)) return
+    if (!ABOUT_LINKS.test(request.url) && !changesOwnRetention(request, engine) && !mayDeleteLastCopy(request, engine))
+      return
     const gone = new AbortController()
     reply.raw.once('close', () => gone.abort())
     while (!engine.ready) {

@@ -1,7 +1,7 @@
 /** Rows of `lockstep group ...`, `consumer-group ...`, `acl ...` and `schema ...`. */
 import { subjectStates } from '../../core/vocabulary/link-states.ts'
 import type { CommandRow } from '../command-row.ts'
-import { FORCE, link } from './options.ts'
+import { ACCEPT, FORCE, link } from './options.ts'
 
 export const GROUP_COMMANDS: readonly CommandRow[] = [
   {
@@ -24,7 +24,7 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
     text: 'wait until a group has stopped at the source, sync its last offsets and exclude it from the sync',
     argument: '<group>',
     completes: ['groups'],
-    options: [link('the link'), { flags: '--timeout <time>', text: 'how long to wait (default: 2m)' }],
+    options: [link('the link'), { flags: '--timeout <time>', text: 'how long to wait (default: 2m)' }, ACCEPT],
     examples: ['group move billing --link west'],
     load: async () => (await import('../commands/group/move.ts')).moveGroup,
   },

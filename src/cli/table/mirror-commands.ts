@@ -132,6 +132,7 @@ export const MIRROR_COMMANDS: readonly CommandRow[] = [
       config('topic configs to set'),
       CONFIG_FILE,
       RESET,
+      ACCEPT,
       { flags: '--dry-run', text: 'check everything and change nothing' },
     ],
     load: async () => (await import('../commands/topic/update.ts')).updateTopic,

@@ -1,6 +1,6 @@
 /** Rows of `lockstep topic ...`. */
 import type { CommandRow } from '../command-row.ts'
-import { CONFIG_FILE, config, FORCE, RESET } from './options.ts'
+import { ACCEPT, CONFIG_FILE, config, FORCE, RESET } from './options.ts'
 
 export const TOPIC_COMMANDS: readonly CommandRow[] = [
   {
@@ -37,6 +37,7 @@ export const TOPIC_COMMANDS: readonly CommandRow[] = [
       config('topic configs to set'),
       CONFIG_FILE,
       RESET,
+      ACCEPT,
       { flags: '--dry-run', text: 'check everything and change nothing' },
     ],
     load: async () => (await import('../commands/topic/update.ts')).updateTopic,
@@ -46,7 +47,7 @@ export const TOPIC_COMMANDS: readonly CommandRow[] = [
     text: 'delete a topic and all its data, and end its mirror',
     argument: '<topic>',
     completes: ['topics'],
-    options: [FORCE],
+    options: [FORCE, ACCEPT],
     load: async () => (await import('../commands/topic/delete.ts')).deleteTopic,
   },
 ]

@@ -202,6 +202,11 @@ const rows = {
     drill: 'WARNING',
     meaning: "A change of a mirror's retention, by an update or a switch, deletes records, or its effect is unknown.",
   },
+  LAST_COPY: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'A mirror that is to be deleted has records that its source lacks, or could not be compared with it.',
+  },
   TRUNCATION: {
     scope: 'topic',
     drill: 'WARNING',

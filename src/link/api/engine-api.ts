@@ -441,14 +441,18 @@ export interface LinkEngine {
   ): Promise<{ readonly warnings: readonly Warning[] }>
   /** The retention configs of a mirror whose changes must go through `alterOwnRetention`. */
   ownRetentionKeys(topic: string): readonly string[]
-  /** Null resets a config. */
+  /** Null resets a config. Rejects with LOSS_NOT_ACCEPTED if records would be deleted, except in a dry run. */
   alterOwnRetention(
     topic: string,
     changes: ReadonlyMap<string, string | null>,
-    options: { validateOnly: boolean },
+    options: AlterLinkOptions,
   ): Promise<void>
   /** Warns of the records that these overrides would delete from a mirror. Null resets a config. */
   previewRetention(topic: string, change: { readonly configs: ReadonlyMap<string, string | null> }): Promise<Warning[]>
+  /** True if the topic is a mirror that has not stopped, or if this node does not know the link state yet. */
+  mayBeMirror(topic: string): boolean
+  /** Warns if the topic is a mirror that may have the only copy of its records. */
+  previewDeletion(topic: string): Promise<Warning[]>
   describeDefinition(link: string): LinkDefinition
   /** Changes nothing. Rejects if the properties are invalid, and returns an error or null for each new mirror. */
   checkDefinition(request: DefinitionRequest): Promise<CheckedDefinition>
@@ -468,7 +472,7 @@ export interface LinkEngine {
   /** Lets the link overwrite the group's offsets in this cluster. Resolves to the number of offsets. */
   adoptGroup(link: string, group: string): Promise<number>
   /** Syncs the last offsets of a source group that has stopped, and excludes it from the sync. */
-  moveGroup(link: string, group: string): Promise<MovedGroup>
+  moveGroup(link: string, group: string, options?: Acceptance): Promise<MovedGroup>
   /** In the order of their resources. */
   listOwnedAcls(link: string): OwnedAclView[]
   /** In an order that never widens access when they are applied. Undefined until the source's ACLs are read. */

@@ -18,7 +18,8 @@ test('a group moves with its last commit once it has no members, and later commi
   await rejects(move('billing'), { code: 'GROUP_NOT_READY', message: /has members at the source/ })
   commitAtSource(fixture, 'billing', { 'orders/0': 8, 'clicks/0': 1 })
   fixture.source.groupStates.set('billing', 'Empty')
-  deepEqual(await move('billing'), {
+  await rejects(move('billing'), { code: 'LOSS_NOT_ACCEPTED', message: /also reads clicks.*GROUP_SKIPS_RECORDS/ })
+  deepEqual(await fixture.engine.moveGroup('west', 'billing', { accept: ['GROUP_SKIPS_RECORDS'] }), {
     destinationGroup: 'billing',
     wasExcluded: false,
     offsets: 1,

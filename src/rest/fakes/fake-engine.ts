@@ -92,6 +92,10 @@ export class FakeEngine implements LinkEngine {
 
   ownRetentionKeys = (_topic: string): readonly string[] => []
 
+  mayBeMirror = (_topic: string): boolean => false
+
+  previewDeletion = async (_topic: string): Promise<Warning[]> => []
+
   async previewRetention() {
     return []
   }

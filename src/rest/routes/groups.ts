@@ -14,6 +14,7 @@ import {
   LinkGroupDataList,
   MoveGroupResponse,
 } from '../schemas/groups.ts'
+import { AcceptedLosses } from '../schemas/mirrors.ts'
 
 const operation = operationsOf('links')
 const LINK = '/kafka/v3/clusters/:cluster_id/links/:link_name'
@@ -82,13 +83,16 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
       LinkParams,
       MoveGroupResponse,
       {
-        body: Type.Object({ group_id: Type.String({ minLength: 1 }) }, { additionalProperties: false }),
+        body: Type.Object(
+          { group_id: Type.String({ minLength: 1 }), accept: AcceptedLosses },
+          { additionalProperties: false },
+        ),
       },
     ),
     async request => {
       admitWhenReady(context, request, [alterCluster])
-      const { group_id: group } = request.body
-      const moved = await context.engine.moveGroup(request.params.link_name, group)
+      const { group_id: group, accept } = request.body
+      const moved = await context.engine.moveGroup(request.params.link_name, group, { accept: accept ?? undefined })
       return {
         group_id: group,
         destination_group_id: moved.destinationGroup,

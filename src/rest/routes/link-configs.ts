@@ -6,6 +6,7 @@ import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { restError } from '../errors.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
+import { AcceptParameter, acceptanceIn } from '../schemas/accepted-losses.ts'
 import { commonErrors, Flag, LinkConfigParams, LinkParams, listOf } from '../schemas/envelope.ts'
 import {
   AlterLinkConfigsBody,
@@ -83,7 +84,7 @@ function singleRoutes(app: RestApp, context: RestContext): void {
         summary: 'Set one property of a link',
         tags: ['links'],
         params: LinkConfigParams,
-        querystring: Type.Object({ report: Flag }),
+        querystring: Type.Object({ report: Flag, accept: AcceptParameter }),
         body: SetLinkConfigBody,
         response: changeResponses,
       },
@@ -92,7 +93,10 @@ function singleRoutes(app: RestApp, context: RestContext): void {
       admitWhenReady(context, request, [alterCluster])
       const { link_name: link, config_name: name } = request.params
       const change: LinkConfigChange = { name, operation: 'SET', value: request.body.value }
-      const report = await context.engine.alterLinkConfigs(link, [change], { validateOnly: false })
+      const report = await context.engine.alterLinkConfigs(link, [change], {
+        validateOnly: false,
+        ...acceptanceIn(request.query),
+      })
       return request.query.report === 'true' ? reply.send(reportData(report)) : reply.status(204).send(null)
     },
   )
@@ -104,7 +108,7 @@ function singleRoutes(app: RestApp, context: RestContext): void {
         summary: 'Reset one property of a link to its default',
         tags: ['links'],
         params: LinkConfigParams,
-        querystring: Type.Object({ report: Flag }),
+        querystring: Type.Object({ report: Flag, accept: AcceptParameter }),
         response: changeResponses,
       },
     },
@@ -112,7 +116,10 @@ function singleRoutes(app: RestApp, context: RestContext): void {
       admitWhenReady(context, request, [alterCluster])
       const { link_name: link, config_name: name } = request.params
       const change: LinkConfigChange = { name, operation: 'DELETE', value: null }
-      const report = await context.engine.alterLinkConfigs(link, [change], { validateOnly: false })
+      const report = await context.engine.alterLinkConfigs(link, [change], {
+        validateOnly: false,
+        ...acceptanceIn(request.query),
+      })
       return request.query.report === 'true' ? reply.send(reportData(report)) : reply.status(204).send(null)
     },
   )

@@ -1,11 +1,13 @@
 /** Configs of topics: list, describe, set, reset, change several; and those that a topic would have. */
 import { Type } from 'typebox'
+import type { AlterLinkOptions } from '../../link/api/engine-api.ts'
 import type { ConfigChange, ConfigView } from '../cluster-ports.ts'
 import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster, topicNeed } from '../ports.ts'
 import { resourceName, segment } from '../resource-urls.ts'
+import { AcceptParameter, acceptanceIn } from '../schemas/accepted-losses.ts'
 import { AlterConfigsBody, SetConfigBody, TopicConfigData, TopicConfigDataList } from '../schemas/configs.ts'
 import { ClusterParams, commonErrors, Flag, listOf, TopicParams } from '../schemas/envelope.ts'
 import { LinkReport } from '../schemas/links.ts'
@@ -16,6 +18,7 @@ const operation = operationsOf('topics')
 const TOPICS = '/kafka/v3/clusters/:cluster_id/topics'
 const ROOT = `${TOPICS}/:topic_name/configs`
 const ConfigParams = Type.Object({ ...TopicParams.properties, name: Type.String() })
+const AcceptQuery = Type.Object({ accept: AcceptParameter })
 
 export function topicConfigRoutes(app: RestApp, context: RestContext): void {
   app.get(ROOT, operation('List configs of a topic', TopicParams, TopicConfigDataList), async request => {
@@ -111,7 +114,7 @@ function batchRoute(app: RestApp, context: RestContext): void {
       const configs = overridesOf(changes)
       const warnings =
         query.report === 'true' && context.engine.ready ? await context.engine.previewRetention(topic, { configs }) : []
-      await alterConfigs(context, topic, changes, { validateOnly })
+      await alterConfigs(context, topic, changes, { validateOnly, ...(body.accept && { accept: body.accept }) })
       return query.report === 'true' ? reply.send(warningData(warnings)) : reply.status(204).send(null)
     },
   )
@@ -131,28 +134,28 @@ function singleRoutes(app: RestApp, context: RestContext): void {
 
   app.put(
     `${ROOT}/:name`,
-    operation('Set one config of a topic', ConfigParams, 204, { body: SetConfigBody }),
+    operation('Set one config of a topic', ConfigParams, 204, { body: SetConfigBody, querystring: AcceptQuery }),
     async (request, reply) => {
       const { topic_name: topic, name } = request.params
       admit(context, request, topicNeed('alter_configs', topic))
       await existingTopic(context, topic)
       await existingConfig(context, topic, name)
       const change = changeOf({ name, operation: 'SET', value: request.body.value ?? null })
-      await alterConfigs(context, topic, [change], { validateOnly: false })
+      await alterConfigs(context, topic, [change], { validateOnly: false, ...acceptanceIn(request.query) })
       return reply.status(204).send(null)
     },
   )
 
   app.delete(
     `${ROOT}/:name`,
-    operation('Reset one config of a topic to its default', ConfigParams, 204),
+    operation('Reset one config of a topic to its default', ConfigParams, 204, { querystring: AcceptQuery }),
     async (request, reply) => {
       const { topic_name: topic, name } = request.params
       admit(context, request, topicNeed('alter_configs', topic))
       await existingTopic(context, topic)
       await existingConfig(context, topic, name)
       const change: ConfigChange = { name, operation: 'DELETE', value: null }
-      await alterConfigs(context, topic, [change], { validateOnly: false })
+      await alterConfigs(context, topic, [change], { validateOnly: false, ...acceptanceIn(request.query) })
       return reply.status(204).send(null)
     },
   )
@@ -163,22 +166,21 @@ async function alterConfigs(
   context: RestContext,
   topic: string,
   changes: readonly ConfigChange[],
-  options: { validateOnly: boolean },
+  options: AlterLinkOptions,
 ): Promise<void> {
   const { engine, cluster } = context
+  const { validateOnly } = options
   const keys = engine.ownRetentionKeys(topic)
   const others = changes.filter(({ name }) => !keys.includes(name))
-  if (others.length === changes.length) return await cluster.alterTopicConfigs(topic, changes, options)
+  if (others.length === changes.length) return await cluster.alterTopicConfigs(topic, changes, { validateOnly })
   const own = changes.filter(({ name }) => keys.includes(name))
   const retention = overridesOf(own)
   if (retention.size < own.length)
     throw restError('BODY_INVALID', { problem: 'a config may be changed only once in a request' })
   requireReady(context)
-  if (others.length > 0) {
-    await engine.alterOwnRetention(topic, retention, { validateOnly: true })
-    await cluster.alterTopicConfigs(topic, others, options)
-  }
+  if (others.length > 0) await cluster.alterTopicConfigs(topic, others, { validateOnly: true })
   await engine.alterOwnRetention(topic, retention, options)
+  if (others.length > 0 && !validateOnly) await cluster.alterTopicConfigs(topic, others, { validateOnly })
 }
 
 /** Null resets a config. */

@@ -1,13 +1,17 @@
 /** The plain v3 topic resources: list, create, describe, add partitions, delete. */
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import type { Warning } from '../../core/vocabulary/warnings.ts'
+import { assertAccepted } from '../../link/api/unaccepted-loss.ts'
 import { clientOf } from '../authentication.ts'
 import type { CreatedTopicView, NewTopicRequest, TopicView } from '../cluster-ports.ts'
-import { admit, type RestApp, type RestContext } from '../context.ts'
+import { admit, type RestApp, type RestContext, requireReady } from '../context.ts'
 import { restError } from '../errors.ts'
+import { mayDeleteLastCopy } from '../forwarding.ts'
 import { operationsOf } from '../operation.ts'
 import { describeCluster, type Operation, topicNeed } from '../ports.ts'
 import { resourceName, segment } from '../resource-urls.ts'
+import { AcceptParameter, acceptanceIn } from '../schemas/accepted-losses.ts'
 import { ClusterParams, commonErrors, Flag, listOf, TopicParams } from '../schemas/envelope.ts'
 import { TopicDeletionReport } from '../schemas/source-topics.ts'
 import { ChangeTopicBody, CreateTopicBody, TopicData, TopicDataList } from '../schemas/topics.ts'
@@ -117,7 +121,7 @@ function changeRoutes(app: RestApp, context: RestContext): void {
         summary: 'Delete a topic and end its mirror, if any. The report warns if auto-creation will recreate it',
         tags: ['topics'],
         params: TopicParams,
-        querystring: Type.Object({ report: Flag, validate_only: Flag }),
+        querystring: Type.Object({ report: Flag, validate_only: Flag, accept: AcceptParameter }),
         response: { 200: TopicDeletionReport, 204: Type.Null(), ...commonErrors },
       },
     },
@@ -125,25 +129,37 @@ function changeRoutes(app: RestApp, context: RestContext): void {
       const name = request.params.topic_name
       admit(context, request, topicNeed('delete', name))
       await existingTopic(context, name)
-      const report = deletionReport(context, request, name)
-      if (request.query.validate_only !== 'true') await context.cluster.deleteTopic(name)
+      const isChecked = mayDeleteLastCopy(request, context.engine)
+      if (isChecked) requireReady(context)
+      const losses = isChecked ? await context.engine.previewDeletion(name) : []
+      const report = deletionReport(context, request, { topic: name, losses })
+      if (request.query.validate_only !== 'true') {
+        assertAccepted(acceptanceIn(request.query), losses)
+        await context.cluster.deleteTopic(name)
+      }
       return request.query.report === 'true' ? reply.send(report) : reply.status(204).send(null)
     },
   )
 }
 
 /** Names of links are told only to those who may see links. */
-function deletionReport(context: RestContext, request: FastifyRequest, topic: string): TopicDeletionReport {
+function deletionReport(
+  context: RestContext,
+  request: FastifyRequest,
+  { topic, losses }: { readonly topic: string; readonly losses: readonly Warning[] },
+): TopicDeletionReport {
   const maySee = context.access.firstDenied(clientOf(request), [describeCluster]) === undefined
   const returning = maySee && context.engine.ready ? context.engine.topics.returning(topic) : []
+  const ofLinks = returning.map(({ linkName, withinMs }) => {
+    const seconds = Math.ceil(withinMs / 1000)
+    return (
+      `Link '${linkName}' will recreate the mirror topic within ${seconds} s. ` +
+      'To prevent that, exclude it in auto.create.mirror.topics.filters.'
+    )
+  })
   return {
-    warnings: returning.map(({ linkName, withinMs }) => {
-      const seconds = Math.ceil(withinMs / 1000)
-      return (
-        `Link '${linkName}' will recreate the mirror topic within ${seconds} s. ` +
-        'To prevent that, exclude it in auto.create.mirror.topics.filters.'
-      )
-    }),
+    warnings: [...losses.map(({ message }) => message), ...ofLinks],
+    ...(losses[0] && { loss_code: losses[0].code }),
     comes_back: returning.map(({ linkName, sourceTopicName, withinMs }) => {
       return { link_name: linkName, source_topic_name: sourceTopicName, within_ms: withinMs }
     }),

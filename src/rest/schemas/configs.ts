@@ -1,6 +1,7 @@
 /** Bodies and answers about configs of topics, brokers and all brokers. */
 import { type Static, type TProperties, Type } from 'typebox'
 import { item, list, nullable } from './envelope.ts'
+import { AcceptedLosses } from './mirrors.ts'
 
 const ConfigSynonym = Type.Object({ name: Type.String(), value: nullable(Type.String()), source: Type.String() })
 
@@ -53,6 +54,6 @@ export const ConfigChanges = Type.Array(
 )
 
 export const AlterConfigsBody = Type.Object(
-  { data: ConfigChanges, validate_only: Type.Optional(nullable(Type.Boolean())) },
+  { data: ConfigChanges, validate_only: Type.Optional(nullable(Type.Boolean())), accept: AcceptedLosses },
   { additionalProperties: false },
 )

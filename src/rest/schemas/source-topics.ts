@@ -44,6 +44,8 @@ export type MirrorExplanation = Static<typeof MirrorExplanation>
 /** The answer to the deletion of a topic when `report=true` asks for one. */
 export const TopicDeletionReport = Type.Object({
   warnings: Type.Array(Type.String()),
+  /** Only in a dry run: the code that `accept` must contain. Its warning is the first one. */
+  loss_code: Type.Optional(Type.String()),
   /** Links that create the topic again as a mirror. */
   comes_back: Type.Array(
     Type.Object({ link_name: Type.String(), source_topic_name: Type.String(), within_ms: Type.Integer() }),

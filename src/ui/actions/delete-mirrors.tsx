@@ -23,6 +23,8 @@ interface Loss {
   readonly partitions: number
   readonly offsets: number
   readonly warnings: readonly string[]
+  /** The loss that one of the warnings names. Typing the name accepts it. */
+  readonly code?: string | undefined
   readonly refusal: string | undefined
 }
 
@@ -34,8 +36,8 @@ export function DeleteMirrors({ link, topics, close }: DeleteMirrorsProps) {
   const possible = losses?.filter(({ refusal }) => refusal === undefined) ?? []
   const remove = async () => {
     const results = new Map<string, string | undefined>()
-    for (const { topic } of possible) {
-      await call('DELETE', clusterPath('topics', topic))
+    for (const { topic, code } of possible) {
+      await call('DELETE', clusterPath('topics', topic), code === undefined ? {} : { query: { accept: code } })
         .then(() => results.set(topic, undefined))
         .catch(error => results.set(topic, messageOf(error)))
       outcomes.value = new Map(results)
@@ -138,8 +140,11 @@ async function lossOf(link: string, topic: string, signal: AbortSignal): Promise
   const found = { topic, partitions: mirror.num_partitions, offsets }
   try {
     const query = { report: 'true', validate_only: 'true' }
-    const { warnings } = await call<TopicDeletionReport>('DELETE', clusterPath('topics', topic), { query, signal })
-    return { ...found, warnings, refusal: undefined }
+    const { warnings, loss_code: code } = await call<TopicDeletionReport>('DELETE', clusterPath('topics', topic), {
+      query,
+      signal,
+    })
+    return { ...found, warnings, code, refusal: undefined }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     return { ...found, warnings: [], refusal: error.message }

@@ -149,7 +149,7 @@ test('a mirror with a retention of its own is shortened by it on every replica, 
   const { body } = await first.rest.request('GET', '/metrics')
   match(String(body), /^lockstep_deleted_offsets_total\{reason="(retention_size|leader_log_start)"\} [1-9]/m)
 
-  await cli('mirror update readings --config retention.bytes=500000')
+  await cli('mirror update readings --config retention.bytes=500000 --accept RECORDS_DELETED')
   await eventually(async () => ok(((await here.describe('readings')).partitions[0]?.logStart ?? 0) >= 3000))
   strictEqual(await topicConfigAt(cluster.node(1).address, 'readings', 'retention.bytes'), '-1')
   await rejects(cli('mirror update orders --config retention.ms=5'), /topic\.config\.sync\.include/)

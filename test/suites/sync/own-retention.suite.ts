@@ -98,7 +98,9 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
       match(await run(`apply -f ${file}`, 1), shortened)
       await declare({})
       match(await run(`apply -f ${file}`, 1), /deletes about 900 records of mirror "a.archive".*--allow-delete/)
-      for (const flag of [' --dry-run', ''])
+      match(await run(`mirror update a.short --config retention.ms=${DAY_MS}`, 1), /--accept RECORDS_DELETED/)
+      match(await run('link update a --reset topic.config.sync.include', 1), /"a.archive".*--accept RECORDS_DELETED/)
+      for (const flag of [' --dry-run', ' --accept RECORDS_DELETED'])
         match(await run(`mirror update a.short --config retention.ms=${DAY_MS}${flag}`), shortened)
       await eventually(async () => ok((await starts())[2]), WAIT)
       const report = await run('cutover --link a --dry-run --pattern .*')
@@ -113,6 +115,7 @@ describe('a setting never deletes records by surprise', { skip: skipWithout('jav
       await run('mirror update a.short --reset retention.ms')
       await run('mirror promote a.short --link a --dry-run')
 
+      match(await run('topic delete a.archive --force', 1), /source lacks 900 offsets.*--accept LAST_COPY/)
       await run('mirror promote a.unset --link a --force --wait')
       await eventually(async () => equal((await here.describe('a.unset')).configs['retention.ms'], '-1'), WAIT)
       match(await run(`apply -f ${file} --allow-delete`), /deletes about 900 records of mirror "a.archive"/)

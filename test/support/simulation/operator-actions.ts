@@ -117,7 +117,8 @@ export const operatorActions: readonly Action[] = [
 ]
 
 export function alterWest(fixture: SimulationFixture, name: string, value: string, onAccepted?: () => void) {
-  const response = fixture.engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], { validateOnly: false })
+  const options = { validateOnly: false, accept: ['RECORDS_DELETED'] }
+  const response = fixture.engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], options)
   return fixture.request(`${name}=${value}`, response, onAccepted)
 }
 

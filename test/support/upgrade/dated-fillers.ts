@@ -107,6 +107,7 @@ export class DatedFillers {
       topic,
       '--config',
       `retention.ms=${SHORT['retention.ms']}`,
+      '--accept=RECORDS_DELETED',
     ])
     strictEqual(status, 0, stderr)
     const start = await eventually(async () => {

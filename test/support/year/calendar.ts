@@ -145,7 +145,7 @@ export const CALENDAR = {
   }),
   'keep-longer': maintaining(({ standby }, random) =>
     standby.run(
-      `link update ${LINK} --config topic.config.sync.include=${pick(['delete.retention.ms', 'retention.bytes'], random)}`,
+      `link update ${LINK} --accept RECORDS_DELETED --config topic.config.sync.include=${pick(['delete.retention.ms', 'retention.bytes'], random)}`,
     ),
   ),
   apply: maintaining(async ({ regions }) => {

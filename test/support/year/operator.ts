@@ -47,7 +47,7 @@ const REMEDIES: readonly (readonly [RegExp, Remedy])[] = [
     /delete the mirror/i,
     async ({ standby, applications }, { topics }) => {
       for (const topic of topics.filter(each => !applications.some(application => application.topics.includes(each))))
-        await standby.attempt(`topic delete ${topic} --force`)
+        await standby.attempt(`topic delete ${topic} --force --accept LAST_COPY`)
     },
   ],
 ]

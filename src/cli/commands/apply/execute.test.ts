@@ -17,7 +17,13 @@ test('a mirror that has been failed over since the plan is not deleted', async (
     listMirrors: async () => [],
   }
   const mirrors = [...statuses.keys()].map(topic => ({ action: 'delete', topic, declared: { state: 'deleted' } }))
-  const plan = { declared: { name: 'west' }, mirrors, failures: [], warnings: [] } as unknown as LinkPlan
+  const plan = {
+    declared: { name: 'west' },
+    mirrors,
+    failures: [],
+    warnings: [],
+    codes: new Map(),
+  } as unknown as LinkPlan
   await execute(admin as unknown as AdminClient, [plan], 1000)
   deepEqual(deleted, ['clicks'])
   match(String(plan.failures), /^Cannot delete mirror "orders": it has become STOPPED/)

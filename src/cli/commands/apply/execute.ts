@@ -5,6 +5,7 @@ import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { MirrorWaitFailed } from '../../../admin/wait-for-mirrors.ts'
 import { forEachBounded } from '../../../core/async/bounded-work.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { isRefused } from '../mirror/alter-rows.ts'
 import {
   AUTO_CREATE,
@@ -21,6 +22,7 @@ import {
   STATE_ACTIONS,
   type StateAction,
   updatesOf,
+  WITH_ITS_RECORDS,
 } from './plan.ts'
 
 /**
@@ -55,6 +57,8 @@ class LinkRun {
   readonly #timeoutMs: number
   /** A paused link cannot promote, so its pause follows the promotes. */
   readonly #latePause: ConfigChange | undefined
+  /** `apply` has refused a plan with such a warning, unless it has `--allow-delete`. */
+  readonly #accepted: Acceptance
   readonly #deleted: string[] = []
   #hasFailed = false
 
@@ -63,6 +67,8 @@ class LinkRun {
     this.#admin = admin
     this.#name = plan.declared.name
     this.#timeoutMs = timeoutMs
+    const codes = [...plan.codes.values(), ...(plan.previews?.mirror_preview_codes ?? [])]
+    this.#accepted = codes.includes('RECORDS_DELETED') ? { accept: ['RECORDS_DELETED'] } : {}
     const pause = plan.link?.configs.find(({ name, to }) => name === PAUSED && to === 'true')
     this.#latePause = changesOf(plan, 'promote').length > 0 ? pause : undefined
   }
@@ -91,7 +97,7 @@ class LinkRun {
     const mirror = await this.#admin.describeMirror(this.#name, topic)
     if (!isDeletable(mirror))
       return void this.plan.failures.push(`Cannot delete mirror "${topic}": it has become ${mirror.mirror_status}`)
-    await this.#admin.deleteTopic(topic)
+    await this.#admin.deleteTopic(topic, WITH_ITS_RECORDS)
     this.#deleted.push(topic)
   }
 
@@ -99,7 +105,9 @@ class LinkRun {
     const { plan } = this
     return this.#step(async () => {
       await this.#forEach('create', change => createMirror(this.#admin, plan, change))
-      await this.#forEach('update', ({ topic, configs }) => this.#admin.alterTopicConfigs(topic, updatesOf(configs)))
+      await this.#forEach('update', ({ topic, configs }) =>
+        this.#admin.alterTopicConfigs(topic, updatesOf(configs), this.#accepted),
+      )
       const failuresBefore = plan.failures.length
       for (const action of STATE_ACTIONS)
         await this.#attempt(`complete the ${action} on link "${this.#name}"`, () =>
@@ -115,7 +123,11 @@ class LinkRun {
 
   async #update(changes: readonly ConfigChange[]): Promise<void> {
     if (changes.length === 0) return
-    const { cleared_configs: cleared = [] } = await this.#admin.alterLinkConfigs(this.#name, updatesOf(changes))
+    const { cleared_configs: cleared = [] } = await this.#admin.alterLinkConfigs(
+      this.#name,
+      updatesOf(changes),
+      this.#accepted,
+    )
     // Disabling a sync clears its filters, which the file may still declare.
     const restored = Object.entries(this.plan.configs).filter(([key]) => cleared.includes(key))
     if (restored.length > 0) await this.#admin.alterLinkConfigs(this.#name, Object.fromEntries(restored))

@@ -332,13 +332,16 @@ async function topicConfigChanges(
   )
 }
 
+/** `--allow-delete` deletes a mirror with its records, whether or not the source still has them. */
+export const WITH_ITS_RECORDS = { accept: ['LAST_COPY'] } as const
+
 async function validateDeletion(
   { admin, declaredLinks }: Planning,
   plan: LinkPlan,
   declared: DeclaredMirror,
   topic: string,
 ): Promise<void> {
-  const { comes_back: recreated } = await admin.deleteTopic(topic, { validateOnly: true })
+  const { comes_back: recreated } = await admin.deleteTopic(topic, { validateOnly: true, ...WITH_ITS_RECORDS })
   // A link of the file is judged by its declared filters instead, with which it may also take the topic over.
   for (const { link_name: link } of recreated)
     if (!declaredLinks.has(link)) plan.problems.push(recreation(declared, link, topic))

@@ -44,7 +44,7 @@ export async function findLeftovers(admin: AdminClient): Promise<string[]> {
 async function remove(admin: AdminClient, kind: Kind, name: string): Promise<void> {
   if (kind !== 'link') checkRemoval(kind, [name], CANARY_NAMES)
   try {
-    if (kind === 'topic') await admin.deleteTopic(name)
+    if (kind === 'topic') await admin.deleteTopic(name, { accept: ['LAST_COPY'] })
     else await admin.rest.delete(`${RESOURCES[kind].path}/${encodeURIComponent(name)}`)
   } catch (error) {
     if (!(error instanceof RestFailure && error.status === 404)) throw error

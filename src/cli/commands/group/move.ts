@@ -3,6 +3,7 @@ import { pause } from '../../../admin/pause.ts'
 import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { listed } from '../../../core/listed.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import type { MoveGroupResponse } from '../../../rest/schemas/groups.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -12,16 +13,18 @@ import { printReport } from '../../output.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { counted } from '../../words.ts'
 
-interface Options {
+interface Options extends Acceptance {
   readonly link: string
   readonly timeout?: string
 }
 
 const POLL_MS = 1000
 
-export const moveGroup: CommandAction<Options> = async (context, [group = ''], { link, timeout = '2m' }) => {
+export const moveGroup: CommandAction<Options> = async (context, [group = ''], { link, timeout = '2m', accept }) => {
   const deadlineMs = performance.now() + lengthOfTime('--timeout', timeout)
-  const moved = await context.terminal.interruptible(signal => whenReady(context, { link, group, deadlineMs, signal }))
+  const moved = await context.terminal.interruptible(signal =>
+    whenReady(context, { link, group, accept, deadlineMs, signal }),
+  )
   const { destination_group_id: name, other_topics: others } = moved
   printReport(context, {
     lines: [
@@ -40,14 +43,14 @@ export const moveGroup: CommandAction<Options> = async (context, [group = ''], {
 
 async function whenReady(
   { admin, terminal }: CommandContext,
-  { link, group, deadlineMs, signal }: { link: string; group: string; deadlineMs: number; signal: AbortSignal },
+  { link, group, accept, deadlineMs, signal }: Options & { group: string; deadlineMs: number; signal: AbortSignal },
 ): Promise<MoveGroupResponse> {
   const progress = new ProgressLines(terminal)
   const showWaiting = ({ message }: Error): void => progress.show([{ name: 'Waiting', text: message }])
   for (let attempt = 0; ; attempt++) {
     try {
       const options = { deadlineMs, signal, mustBeReachable: attempt === 0, onUnavailable: showWaiting }
-      return await retryWhileAway(() => admin.moveGroup(link, group), options)
+      return await retryWhileAway(() => admin.moveGroup(link, group, { accept }), options)
     } catch (error) {
       if (!(error instanceof RestFailure && error.status === 409) || performance.now() > deadlineMs) throw error
       showWaiting(error)

@@ -1,6 +1,7 @@
 /** `lockstep topic delete`; deleting a mirror topic ends its mirror. */
 
 import { topicPath } from '../../../admin/resource-paths.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
 import type { PartitionDataList } from '../../../rest/schemas/topics.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -8,16 +9,21 @@ import { type CommandContext, confirm } from '../../context.ts'
 import { printReport } from '../../output.ts'
 import { counted } from '../../words.ts'
 
-export const deleteTopic: CommandAction<{ force?: boolean }> = async (context, [name = ''], { force }) => {
-  await confirm(context, force, () => question(context, name))
-  const { warnings } = await context.admin.deleteTopic(name)
+export const deleteTopic: CommandAction<{ force?: boolean } & Acceptance> = async (context, [name = ''], options) => {
+  let { accept } = options
+  await confirm(context, options.force, async () => {
+    const { warnings, loss_code: code } = await context.admin.deleteTopic(name, { validateOnly: true, accept })
+    // A yes accepts the loss that the question has named. `--force` accepts none.
+    if (code !== undefined) accept = [code]
+    return await question(context, name, warnings)
+  })
+  const { warnings } = await context.admin.deleteTopic(name, { accept })
   printReport(context, { lines: [`Deleted topic "${name}".`], data: { topic_name: name, deleted: true }, warnings })
 }
 
-/** Names what goes, in numbers. A topic that does not exist is refused here. */
-async function question(context: CommandContext, name: string): Promise<string> {
+/** Names what goes, in numbers. */
+async function question(context: CommandContext, name: string, warnings: readonly string[]): Promise<string> {
   const { data: partitions } = await context.rest.get<PartitionDataList>(`${topicPath(name)}/partitions`)
-  const { warnings } = await context.admin.deleteTopic(name, { validateOnly: true })
   const what = [
     ...warnings,
     `Are you sure you want to delete topic "${name}" and all its data in ${counted(partitions.length, 'partition')}?`,

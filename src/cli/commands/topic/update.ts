@@ -4,16 +4,21 @@
 
 import { updateBody } from '../../../admin/admin-client.ts'
 import { topicPath } from '../../../admin/resource-paths.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import type { LinkReport } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { configChanges, locating, type UpdateOptions } from '../../config-option.ts'
 import { printReport } from '../../output.ts'
 
-export const updateTopic: CommandAction<UpdateOptions & { link?: string }> = async (context, [name = ''], options) => {
+export const updateTopic: CommandAction<UpdateOptions & Acceptance & { link?: string }> = async (
+  context,
+  [name = ''],
+  options,
+) => {
   const isDry = options.dryRun === true
   const { changes, origins } = configChanges(options)
   if (options.link !== undefined) await context.admin.describeMirror(options.link, name)
-  const body = { ...updateBody(changes), validate_only: options.dryRun }
+  const body = { ...updateBody(changes), validate_only: options.dryRun, accept: options.accept }
   // Nodes of earlier releases return no report.
   const request = context.admin.rest.post<LinkReport | undefined>(`${topicPath(name)}/configs:alter`, {
     body,

@@ -15,7 +15,7 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type AcceptingContext, acceptOwnRetention } from '../mirrors/accept-log-starts.ts'
-import { deletionWarnings } from '../mirrors/retention-change.ts'
+import { assertDeletionsAccepted, deletionWarnings } from '../mirrors/retention-change.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
@@ -56,6 +56,7 @@ export async function alterLinkConfigs(
   const mirrors = context.desired.mirrorsOf(link.linkId).filter(hasRemotePrimary)
   const deletions = (await mapAll(mirrors, record => deletionWarnings(context, record, { synced }))).flat()
   if (!options.validateOnly) {
+    assertDeletionsAccepted(options, deletions)
     const keepsSourceRecords = (record: MirrorRecord): boolean =>
       context.topicConfigs.retentionOf(record).keepsSourceRecords
     const limited = mirrors.filter(record => !keepsSourceRecords(record))

@@ -4,8 +4,11 @@ import type { Clock } from '../../../core/async/clock.ts'
 import { editedFilters } from '../../../core/filter-edits.ts'
 import { listed } from '../../../core/listed.ts'
 import { leavingText, membersText } from '../../../core/vocabulary/group-members.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
+import { coded } from '../../../core/vocabulary/warnings.ts'
 import type { MovedGroup } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import { isSelectedFor, parseNameFilters } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
@@ -25,9 +28,14 @@ const TIMEOUT_MS = 20_000
 
 /**
  * `group` is the id at the source. Rejects with GROUP_NOT_READY if a later attempt can succeed, and otherwise with
- * GROUP_NOT_MOVABLE. Both change nothing.
+ * GROUP_NOT_MOVABLE or LOSS_NOT_ACCEPTED. A refusal changes nothing.
  */
-export async function moveGroup(context: Context, link: string, group: string): Promise<MovedGroup> {
+export async function moveGroup(
+  context: Context,
+  link: string,
+  group: string,
+  options: Acceptance = {},
+): Promise<MovedGroup> {
   const { linkId } = requireLink(context, link)
   const runtime = context.runtime(linkId)
   const refuse = (reason: string): Error => linkError('GROUP_NOT_MOVABLE', { group, reason })
@@ -51,6 +59,13 @@ export async function moveGroup(context: Context, link: string, group: string): 
     context.desired.mirror(linkId, configs.must('cluster.link.prefix') + topic)
   const mirrored = atSource.filter(offset => (mirrorOf(offset)?.state ?? 'STOPPED') !== 'STOPPED')
   if (mirrored.length === 0) throw refuse('the source has no offsets of it in the running mirrors of the link')
+  const otherTopics = [...new Set(atSource.flatMap(offset => (mirrorOf(offset) ? [] : offset.topic)))]
+  // The link would never sync these offsets, even if it mirrored the topics later.
+  const ofOthers =
+    otherTopics.length > 0 &&
+    `Group "${group}" also reads ${listed(otherTopics)}, which this link does not mirror. ` +
+      'After the move, the group would skip its unread records there. Mirror those topics first.'
+  assertAccepted(options, coded('GROUP_SKIPS_RECORDS', ofOthers))
   const mirrors = context.desired.mirrorsOf(linkId).filter(hasRemotePrimary)
   const compared = { source: runtime.source, destination: context.destination, signal: AbortSignal.timeout(TIMEOUT_MS) }
   const [skip] = await compareGroups(compared, mirrors, [{ groupId: group, offsets: mirrored }]).catch(error =>
@@ -83,7 +98,6 @@ export async function moveGroup(context: Context, link: string, group: string): 
     },
   ]
   await alterLinkConfigs(context, { link, changes }, { validateOnly: false })
-  const otherTopics = [...new Set(atSource.flatMap(offset => (mirrorOf(offset) ? [] : offset.topic)))]
   context.logger.info('moved a group', { link, group, otherTopics: listed(otherTopics) })
   return {
     destinationGroup,

@@ -4,6 +4,7 @@
  */
 import { messageOf } from '../../../core/errors.ts'
 import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
+import type { AlterLinkOptions } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { copiedTopicConfigsOf } from '../../config/topic-rules.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
@@ -13,8 +14,9 @@ import { isSettled } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { withHistory } from '../../state/transition.ts'
 import { acceptOwnRetention } from './accept-log-starts.ts'
+import { assertDeletionsAccepted, deletionWarnings, type RetentionChangeContext } from './retention-change.ts'
 
-type Context = Pick<OperationContext, 'desired' | 'changes' | 'destination' | 'clock' | 'logger' | 'topicConfigs'>
+type Context = RetentionChangeContext & Pick<OperationContext, 'changes' | 'logger'>
 
 const LONG_MAX = 2n ** 63n - 1n
 
@@ -39,7 +41,7 @@ export async function alterOwnRetention(
   context: Context,
   topic: string,
   changes: ReadonlyMap<string, string | null>,
-  { validateOnly }: { readonly validateOnly: boolean },
+  options: AlterLinkOptions,
 ): Promise<void> {
   const requireOwn = (): MirrorRecord => {
     const record = settledMirror(context, topic)
@@ -55,7 +57,8 @@ export async function alterOwnRetention(
     if (value !== null && !(/^(-1|\d+)$/.test(value) && BigInt(value) <= LONG_MAX))
       throw linkError('RETENTION_INVALID', { key, value, reason: 'it must be a whole number, or -1 for no limit' })
   await requireAccepted(context, record, changes)
-  if (validateOnly) return
+  if (options.validateOnly) return
+  assertDeletionsAccepted(options, await deletionWarnings(context, record, { configs: changes }))
   const reason = [...changes].map(([key, value]) => `${key}=${value ?? '(default)'}`).join(', ')
   const { topicConfigs, destination } = context
   const endsLimit =

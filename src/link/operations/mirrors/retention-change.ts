@@ -4,8 +4,10 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import { counted } from '../../../core/counted.ts'
 import { messageOf } from '../../../core/errors.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { keepsLess, type MirrorRetention, type RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { retentionText } from '../../config/mirror-retention.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import type { RetentionChange } from '../../state/mirror-topic-configs.ts'
@@ -47,7 +49,14 @@ export async function deletionWarnings(
   )
 }
 
-/** The same for the configs of a topic, which need not be a mirror. */
+/** One acceptance covers all mirrors of a request, so the refusal says how many there are. */
+export function assertDeletionsAccepted(request: Acceptance, warnings: readonly Warning[]): void {
+  const [first, ...others] = warnings.filter(({ code }) => code === 'RECORDS_DELETED')
+  const more = others.length > 0 ? ` A dry run names ${counted(others.length, 'more mirror')}.` : ''
+  assertAccepted(request, coded('RECORDS_DELETED', first && first.message + more))
+}
+
+/** Like `deletionWarnings` for the configs of a topic, which need not be a mirror. */
 export async function previewRetention(
   context: RetentionChangeContext,
   topic: string,
