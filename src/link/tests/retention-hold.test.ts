@@ -161,7 +161,10 @@ test('the deletion of a link keeps the records, and names the limit to set', asy
 
 test("a mirror's own retention ends where the unread records of a synced group begin", async t => {
   const { fixture, topic, pass } = await mirroring(t, { link: { 'topic.config.sync.include': 'segment.ms' } })
-  await fixture.engine.alterOwnRetention('orders', new Map([['retention.ms', '1000']]), { validateOnly: false })
+  await fixture.engine.alterOwnRetention('orders', new Map([['retention.ms', '1000']]), {
+    validateOnly: false,
+    accept: ['RECORDS_DELETED'],
+  })
   const endOffset = () => fixture.engine.fences.retentionOf(topic.topicId, 1)?.endOffset
   equal(endOffset(), 400)
   commitAtSource(fixture, 'billing', { 'orders/0': 0, 'orders/1': 700 })
