@@ -24,7 +24,7 @@ export function stopEffectText(lost: LostRange, log: LogBounds): string {
   const { from, to } = lost
   return keepsHistory(lost, log)
     ? `the stopped topic ends at offset ${from}, and loses the ${log.logEndOffset - from} newest offsets that were ` +
-        'mirrored. The recovery point does not allow for that'
+        'mirrored. The recovery point allows for that only if they were mirrored in the last minutes'
     : `the stopped topic starts at offset ${to}, and loses the ${to - from} offsets before it`
 }
 

@@ -135,7 +135,7 @@ export class LinkTopics {
   constructor(parts: Parts, link: LinkWithTopics) {
     this.#parts = parts
     this.#link = link
-    this.#mirrored = new MirroredOffsets(parts, link.reportOf, (...of) => this.#readLog(...of))
+    this.#mirrored = new MirroredOffsets(parts, link.reportOf, { readEnd: (...of) => this.#readLog(...of) })
   }
 
   /** The number of the first reading that has not begun. */

@@ -145,6 +145,8 @@ export interface Destination {
   }): Promise<string[]>
   /** Absent if the log that the appender reports is all that the cluster holds. */
   readonly replication?: Replication | undefined
+  /** Present if only Kafka brokers have the logs. No request makes them flush, so `NodeLog.flush` only waits. */
+  readonly lacksFlush?: true | undefined
   /** Absent if an appended record is visible at once. */
   readonly holdBack?: HoldBack | undefined
   /** Absent if no leader that holds records back can be replaced. */

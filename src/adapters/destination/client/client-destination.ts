@@ -208,6 +208,7 @@ export async function openClientDestination(options: ClientDestinationOptions): 
     leads: (topicId, partition) => membership.owns(topicId, partition),
     openNodeLog: openLog,
     openLog,
+    lacksFlush: true,
     appender,
     deletions: appender.deletions,
     handOver: clientHandOver({ cache, appender, calls, fence, releaseFault: releaseCheck(parts) }),

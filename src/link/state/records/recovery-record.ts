@@ -5,7 +5,7 @@
 
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
-import { array, int32, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
+import { array, int32, list, struct, uuid } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'
 import { long, longs, optionalLong } from './stored-fields.ts'
 
@@ -19,6 +19,14 @@ export interface RecoveryRound {
   readonly lastSerial?: number
 }
 
+/** The log ends that the rounds have begun to count in one period, and that may not be on any disk. */
+export interface RecentPeriod {
+  /** A round that every mirror held before. Synced offsets keep their commits for it. */
+  readonly fallback: RecoveryRound | undefined
+  /** By topic id. Without its `offsets`, which are by partition, the mirror holds no round after `heldMs`. */
+  readonly ends: ReadonlyMap<Uuid, { readonly heldMs: number; readonly offsets: ReadonlyMap<number, number> }>
+}
+
 export interface RecoveryRecord {
   readonly linkId: Uuid
   /** Oldest first, and at most `ROUNDS_MAX`. */
@@ -27,9 +35,15 @@ export interface RecoveryRecord {
   readonly progress: ReadonlyMap<Uuid, readonly PartitionEnd[]>
   /** The last round for which the source reported only its high watermarks. */
   readonly refusedMs?: number | undefined
+  /** Oldest first, and at most two. */
+  readonly recent?: readonly RecentPeriod[]
 }
 
 export const ROUNDS_MAX = 16
+
+/** Two periods take at most 720 KB, which leaves room in the 1 MiB of an append. */
+const RECENT_BYTES_MAX = 360_000
+const BYTES = { topic: 24, partition: 12 }
 
 export const recoveryVersion = 0
 
@@ -44,10 +58,18 @@ const table = message({
     progress: array(struct({ topicId: uuid(), ends: array(struct({ offset: long(), leaderEpoch: int32() })) })),
     refusedMs: optionalLong({ tag: 0 }),
     lastSerials: array(struct({ serial: optionalLong() }), { tag: 1 }),
+    recent: array(
+      struct({
+        fallbackMs: optionalLong(),
+        lastSerial: optionalLong(),
+        topics: array(struct({ topicId: uuid(), heldMs: long(), partitions: list(int32), offsets: longs() })),
+      }),
+      { tag: 2 },
+    ),
   },
 })
 
-export function encodeRecovery({ rounds, progress, refusedMs }: RecoveryRecord): Buffer {
+export function encodeRecovery({ rounds, progress, refusedMs, recent = [] }: RecoveryRecord): Buffer {
   const masks = new Map<Uuid, number>()
   for (const [index, { lagging }] of rounds.entries())
     for (const topicId of lagging) masks.set(topicId, (masks.get(topicId) ?? 0) | (1 << index))
@@ -57,13 +79,36 @@ export function encodeRecovery({ rounds, progress, refusedMs }: RecoveryRecord):
     progress: [...progress].map(([topicId, ends]) => ({ topicId, ends })),
     refusedMs,
     lastSerials: rounds.map(({ lastSerial }) => ({ serial: lastSerial })),
+    recent: recent.map(storedPeriod),
   }
   return table.encode(value, recoveryVersion)
 }
 
+function storedPeriod({ fallback, ends }: RecentPeriod) {
+  const topics = []
+  let bytes = 0
+  for (const [topicId, { heldMs, offsets }] of ends) {
+    bytes += BYTES.topic + BYTES.partition * offsets.size
+    if (bytes > RECENT_BYTES_MAX) break
+    topics.push({ topicId, heldMs, partitions: [...offsets.keys()], offsets: [...offsets.values()] })
+  }
+  return { fallbackMs: fallback?.timeMs, lastSerial: fallback?.lastSerial, topics }
+}
+
+function periodOf({ fallbackMs: timeMs, lastSerial, topics }: ReturnType<typeof storedPeriod>): RecentPeriod {
+  const ends = topics.map(({ topicId, heldMs, partitions, offsets }) => {
+    return [
+      topicId,
+      { heldMs, offsets: new Map(partitions.map((each, index) => [each, offsets[index] ?? 0])) },
+    ] as const
+  })
+  const serial = lastSerial !== undefined && { lastSerial }
+  return { fallback: timeMs === undefined ? undefined : { timeMs, lagging: new Set(), ...serial }, ends: new Map(ends) }
+}
+
 /** Throws DecodeError. */
 export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
-  const { timesMs, lagging, progress, refusedMs, lastSerials } = table.decode(body, recoveryVersion)
+  const { timesMs, lagging, progress, refusedMs, lastSerials, recent } = table.decode(body, recoveryVersion)
   return {
     linkId,
     rounds: timesMs.map((timeMs, index) => ({
@@ -73,5 +118,6 @@ export function decodeRecovery(body: Buffer, linkId: Uuid): RecoveryRecord {
     })),
     progress: new Map(progress.map(({ topicId, ends }) => [topicId, ends])),
     ...(refusedMs !== undefined && { refusedMs }),
+    ...(recent.length > 0 && { recent: recent.map(periodOf) }),
   }
 }

@@ -1,7 +1,8 @@
 /**
  * The logs that a recovery point counts although they may not be on any disk. In joined mode, replication is enough for
  * the link coordinator's own knowledge, which a power failure ends. A stored recovery point would survive that failure,
- * so these logs are flushed before it is stored.
+ * so these logs are flushed before it is stored. Noticing the loss afterwards would be too late for a progress topic,
+ * which has been mirrored up to the stored point by then.
  */
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -41,7 +42,7 @@ export class ClaimedLogs {
     const destination = this.#destination
     await mapAll([...this.#logs], async ([key, claimed]) => {
       const { topicId, partition } = claimed
-      // No request makes a Kafka broker flush. It leads a mirror only while no node can.
+      // No request makes a Kafka broker flush. `RecentEnds` notices if it loses the records.
       const isLedByKafka = destination.replication?.replicasOf(topicId, partition)?.leader?.kind === 'kafka'
       if (destination.topicById(topicId) && !isLedByKafka)
         await (await destination.openNodeLog(topicId, partition)).flush()

@@ -30,18 +30,26 @@ const reaches = (mirrored: PartitionEnd, end: PartitionEnd): boolean =>
 /** Resolves to the offset below which a log counts, or to 0 if that is below `wanted`. */
 type ReadEnd = (record: MirrorRecord, partition: number, wanted: number) => Promise<number>
 
+interface Options {
+  readonly readEnd?: ReadEnd
+  /** Called when a log counts up to an offset that Kafka brokers can still lose. */
+  readonly onCounted?: (topicId: Uuid, end: { partition: number; offset: number }) => void
+}
+
 export class MirroredOffsets {
   /** The logs that count, but have not been flushed since. */
   readonly unflushed: ClaimedLogs
   readonly #readEnd: ReadEnd
+  readonly #onCounted: Options['onCounted']
   readonly #parts: Parts
   readonly #reportOf: ReportOf
   /** By record, because a truncation, a failure or a restore replaces it. Index = partition. */
-  readonly #known = new WeakMap<MirrorRecord, PartitionEnd[]>()
+  #known = new WeakMap<MirrorRecord, PartitionEnd[]>()
   /** By topic id. It outlasts the reports, which end with a stop or with their node. Index = partition. */
   readonly #validatedEpochs = new Map<Uuid, number[]>()
 
-  constructor(parts: Parts, reportOf: ReportOf, readEnd?: ReadEnd) {
+  constructor(parts: Parts, reportOf: ReportOf, { readEnd, onCounted }: Options) {
+    this.#onCounted = onCounted
     this.#readEnd = readEnd ?? ((...of) => this.#read(...of))
     this.#parts = parts
     this.unflushed = new ClaimedLogs(parts.destination)
@@ -97,7 +105,14 @@ export class MirroredOffsets {
     }
     if (own) await own.flush()
     else this.unflushed.add(topicId, partition)
+    this.#count(topicId, partition, highWatermark)
     return end
+  }
+
+  /** The next `refresh` reads the logs of this mirror again, or those of all mirrors. */
+  forget(record?: MirrorRecord): void {
+    if (record) this.#known.delete(record)
+    else this.#known = new WeakMap()
   }
 
   keepOnly(topicIds: ReadonlySet<Uuid>): void {
@@ -129,16 +144,25 @@ export class MirroredOffsets {
     const { destination } = this.#parts
     // The Kafka brokers have the records below this end, and one of them may lead.
     if (destination.replication) {
-      const replicated = stableEnd(await destination.openLog(topicId, partition))
+      const log = await destination.openLog(topicId, partition)
+      const replicated = stableEnd(log)
       if (replicated < wanted) return 0
       this.unflushed.add(topicId, partition)
+      // The markers of the transactions below the end can lie above it.
+      this.#count(topicId, partition, Math.max(replicated, log.state().highWatermark))
       return replicated
     }
     const log = await destination.openNodeLog(topicId, partition)
     const end = stableEnd(log)
     if (end < wanted) return 0
     await log.flush()
+    this.#count(topicId, partition, end)
     return end
+  }
+
+  #count(topicId: Uuid, partition: number, offset: number): void {
+    const { replication, lacksFlush } = this.#parts.destination
+    if (replication || lacksFlush) this.#onCounted?.(topicId, { partition, offset })
   }
 }
 

@@ -6,12 +6,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { within } from '../../../core/async/time-limit.ts'
+import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isProgressTopic, REWIND_KEY } from '../../config/recovery-configs.ts'
 import type { SourceCluster } from '../../ports/index.ts'
+import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { isOrdinaryLog } from '../../state/records/mirror-topic-state.ts'
 import { recoveryStateRecord } from '../../state/records/record-codec.ts'
@@ -20,11 +22,15 @@ import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { IdleTransactions } from './idle-transactions.ts'
 import { MirroredOffsets, type ReportOf } from './mirrored-offsets.ts'
+import { type LostEnds, RecentEnds } from './recent-ends.ts'
 import { type RecoveryPoint, recentPointOf, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
 import { isUnmirroredId, type SelectedTopics, UNLISTED, UnmirroredTopics } from './unmirrored-topics.ts'
 
-type Parts = Pick<EngineParts, 'desired' | 'journal' | 'linkChanges' | 'destination' | 'clock' | 'coordinates'>
+type Parts = Pick<
+  EngineParts,
+  'desired' | 'journal' | 'linkChanges' | 'destination' | 'clock' | 'coordinates' | 'logger'
+>
 
 /** By topic id. Index = partition. */
 export type Offsets = ReadonlyMap<Uuid, readonly PartitionEnd[]>
@@ -61,6 +67,7 @@ interface RoundQuery {
 interface Term {
   readonly term: number | undefined
   rounds: Round[]
+  readonly recent: RecentEnds
   readonly progress: Map<Uuid, readonly PartitionEnd[]>
   /** The last time that was given to a commit or a round. */
   lastMs: number
@@ -91,7 +98,9 @@ export class RecoveryPoints {
     this.#parts = parts
     this.#linkId = linkId
     this.#configs = configs
-    this.#mirrored = new MirroredOffsets(parts, reportOf)
+    this.#mirrored = new MirroredOffsets(parts, reportOf, {
+      onCounted: (topicId, end) => this.#current.recent.add(topicId, end, this.#current.rounds),
+    })
     this.#idle = new IdleTransactions(this.#mirrored, parts.clock)
     this.#reportOf = reportOf
     this.#unmirrored = new UnmirroredTopics(selectedTopics)
@@ -150,8 +159,10 @@ export class RecoveryPoints {
 
   /** The rounds for which synced offsets must keep their commits. A successor would have only the stored ones. */
   get kept(): { readonly roundsMs: readonly number[]; readonly rewindMaxMs: number } {
-    const stored = this.#parts.desired.recovery(this.#linkId)?.rounds ?? []
-    const roundsMs = [...stored, ...this.#current.rounds].map(({ timeMs }) => timeMs)
+    const { rounds: stored = [], recent = [] } = this.#parts.desired.recovery(this.#linkId) ?? {}
+    const term = this.#current
+    const fallbacks = [...recent, ...term.recent.periods].flatMap(({ fallback }) => fallback ?? [])
+    const roundsMs = [...fallbacks, ...stored, ...term.rounds].map(({ timeMs }) => timeMs)
     return { roundsMs, rewindMaxMs: this.#configs().must(REWIND_KEY) }
   }
 
@@ -252,6 +263,38 @@ export class RecoveryPoints {
     this.#unmirrored.keepOnly(term.rounds)
   }
 
+  /** Takes these members out of the rounds whose records their logs have lost. Never rejects. */
+  async dropLostRounds(mirrors: readonly MirrorRecord[], options: { readonly isDryRun: boolean }): Promise<void> {
+    const term = this.#current
+    this.#fallBack(term, await term.recent.findLost(idsWithSourceOffsets(mirrors), options))
+  }
+
+  /** The same for the log ends that are due for their check. */
+  async advanceRecentEnds(): Promise<void> {
+    const term = this.#current
+    if (term.recent.periods.length === 0) return
+    this.#fallBack(term, await term.recent.advance(idsWithSourceOffsets(this.members()), term.rounds))
+  }
+
+  #fallBack(term: Term, lost: readonly LostEnds[]): void {
+    for (const { fallback } of lost)
+      if (fallback && term.rounds.every(({ timeMs }) => timeMs > fallback.timeMs))
+        term.rounds = [loadedRound(fallback), ...term.rounds]
+    for (const { topicId, heldMs } of lost) {
+      // The oldest round stays in any case, because a failover without a recovery point would repeat nothing.
+      for (const round of term.rounds.slice(1)) if (round.timeMs > heldMs) round.lagging.add(topicId)
+      for (const record of this.#parts.desired.mirrorsOfTopic(topicId)) this.#mirrored.forget(record)
+    }
+    if (lost.length === 0) return
+    term.rounds = roundsToKeep(term.rounds)
+    term.unsaved = 'change'
+    const ids = new Set(lost.map(({ topicId }) => topicId))
+    const topics = this.members().flatMap(({ topicId, mirrorTopic }) => (ids.has(topicId) ? mirrorTopic : []))
+    this.#parts.logger.warn('the recovery point moves back, because logs may have lost records', {
+      topics: listed(topics),
+    })
+  }
+
   /** Lets these members pass the rounds of which they lack only transactions that were not being committed. */
   async passIdleTransactions(
     mirrors: readonly MirrorRecord[],
@@ -288,7 +331,7 @@ export class RecoveryPoints {
       desired.mirrorsOf(this.#linkId).some(record => this.#trailsLogStart(record))
     if (term.unsaved === 'nothing' || (term.unsaved === 'renewal' && !isRenewalDue())) return
     const { unflushed } = this.#mirrored
-    if (nowMs - term.savedMs < unflushed.spacingMs) return
+    if (nowMs - term.savedMs < Math.max(unflushed.spacingMs, term.recent.spacingMs)) return
     const configs = this.#configs()
     for (const topicId of term.progress.keys())
       if (![...desired.mirrorsOfTopic(topicId)].some(record => isFollowedProgress(configs, record)))
@@ -298,6 +341,7 @@ export class RecoveryPoints {
       rounds: term.rounds,
       progress: term.progress,
       refusedMs: term.refusedMs,
+      recent: term.recent.periods,
     })
     term.unsaved = 'nothing'
     term.savedMs = nowMs
@@ -338,19 +382,13 @@ export class RecoveryPoints {
   get #current(): Term {
     const { desired, journal, coordinates } = this.#parts
     if (coordinates() && this.#term && this.#term.term === journal.term) return this.#term
-    const { rounds = [], progress = [], refusedMs } = desired.recovery(this.#linkId) ?? {}
+    const { rounds = [], progress = [], refusedMs, recent } = desired.recovery(this.#linkId) ?? {}
+    // A power failure of the brokers ends a term, and can shorten the logs.
+    this.#mirrored.forget()
     const loaded: Term = {
       term: journal.term,
-      rounds: rounds.map(round => {
-        return {
-          ...round,
-          lagging: new Set(round.lagging),
-          omitted: new Set(),
-          ends: new Map(),
-          progress: new Map(),
-          isChecked: true,
-        }
-      }),
+      rounds: rounds.map(loadedRound),
+      recent: new RecentEnds(this.#parts, recent),
       progress: new Map(progress),
       lastMs: rounds.at(-1)?.timeMs ?? 0,
       changedMs: 0,
@@ -362,6 +400,19 @@ export class RecoveryPoints {
     return loaded
   }
 }
+
+const loadedRound = (round: RecoveryRound): Round => ({
+  ...round,
+  lagging: new Set(round.lagging),
+  omitted: new Set(),
+  ends: new Map(),
+  progress: new Map(),
+  isChecked: true,
+})
+
+/** The log of a mirror that has begun to stop is no longer its source's. Its failover has checked it. */
+const idsWithSourceOffsets = (mirrors: readonly MirrorRecord[]): Set<Uuid> =>
+  new Set(mirrors.filter(hasSourceOffsets).map(({ topicId }) => topicId))
 
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
   state !== 'STOPPED' && isProgressTopic(configs, sourceTopic)

@@ -88,6 +88,7 @@ export class RecoveryTask {
     }
     try {
       await this.#bounded(signal, () => this.#points.check(this.#points.members()))
+      await this.#bounded(signal, () => this.#points.advanceRecentEnds())
     } finally {
       if (!signal.aborted) await this.#points.save()
     }

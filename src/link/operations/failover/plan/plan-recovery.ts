@@ -53,6 +53,7 @@ export async function planRecovery(
   const members = points.members()
   const mirrors = members.filter(({ mirrorTopic }) => names.has(mirrorTopic))
   const stopped = members.filter(({ mirrorTopic, state }) => state === 'STOPPED' && !names.has(mirrorTopic))
+  await points.dropLostRounds(mirrors, { isDryRun: request.previews !== undefined })
   await withDeadline(clock, CHECK_MS, () => points.check([...mirrors, ...stopped])).catch(() => {})
   const chosen = choosePoint(context, { linkId, configs, groupStates }, request)
   const { choice, heldBackBy, givenUp, rewindMs } = chosen
