@@ -135,8 +135,11 @@ export class AdminClient {
   }
 
   /** Refused while the link has mirrors that are not stopped, unless `force` fails them over. */
-  deleteLink(link: string, options: ChangeOptions & { force?: boolean | undefined } = {}): Promise<LinkReport> {
-    return this.rest.delete(linkPath(link), { query: { ...reportQuery(options), force: options.force } })
+  deleteLink(
+    link: string,
+    options: ChangeOptions & Acceptance & { force?: boolean | undefined } = {},
+  ): Promise<LinkReport> {
+    return this.rest.delete(linkPath(link), { query: { ...deletionQuery(options), force: options.force } })
   }
 
   describeLinkConfigs(link: string): Promise<LinkConfigData[]> {
@@ -384,7 +387,7 @@ export class AdminClient {
 
   /** Deletes a topic with its records, which also ends its mirror. A mirror that is the last copy needs `accept`. */
   deleteTopic(topic: string, options: ChangeOptions & Acceptance = {}): Promise<TopicDeletionReport> {
-    return this.rest.delete(topicPath(topic), { query: { ...reportQuery(options), accept: options.accept?.join(',') } })
+    return this.rest.delete(topicPath(topic), { query: deletionQuery(options) })
   }
 
   /**
@@ -423,6 +426,11 @@ export class AdminClient {
 const reportQuery = ({ validateOnly }: ChangeOptions): Record<string, boolean | undefined> => ({
   report: true,
   validate_only: validateOnly,
+})
+
+const deletionQuery = (options: ChangeOptions & Acceptance) => ({
+  ...reportQuery(options),
+  accept: options.accept?.join(','),
 })
 
 const entriesOf = (configs: Configs): object[] => Object.entries(configs).map(([name, value]) => ({ name, value }))

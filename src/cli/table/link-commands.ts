@@ -91,6 +91,7 @@ export const LINK_COMMANDS: readonly CommandRow[] = [
     options: [
       FORCE,
       { flags: '--fail-over-mirrors', text: 'first fail over every mirror of the link that is not STOPPED' },
+      ACCEPT,
       { flags: '--dry-run', text: 'check and change nothing' },
     ],
     examples: ['link delete west --dry-run'],

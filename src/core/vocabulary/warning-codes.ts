@@ -225,7 +225,8 @@ const rows = {
   GROUP_OFFSETS_DELETED: {
     scope: 'topic',
     drill: 'WARNING',
-    meaning: 'A recopy would delete group offsets that the nodes cannot read, or may not commit again.',
+    meaning:
+      'A recopy or the deletion of its link would delete group offsets that the nodes cannot read, or may not commit again.',
   },
   STILL_WRITTEN: {
     scope: 'topic',

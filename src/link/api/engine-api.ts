@@ -432,7 +432,7 @@ export interface LinkEngine {
     changes: readonly LinkConfigChange[],
     options: AlterLinkOptions,
   ): Promise<AlterLinkReport>
-  deleteLink(name: string, options: { force: boolean; validateOnly: boolean }): Promise<DeleteLinkReport>
+  deleteLink(name: string, options: AlterLinkOptions & { force: boolean }): Promise<DeleteLinkReport>
   resetSecretKey(options: { validateOnly: boolean }): Promise<SecretKeyReset>
   createMirror(
     link: string,

@@ -1,6 +1,6 @@
 /** The groups that a link does not sync keep their offsets through a recopy, and skip no record of the new copy. */
 
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, fail, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
 import { type FakeGroups, writeOffsets } from '../fakes/fake-groups.ts'
@@ -180,4 +180,20 @@ test('a failover ends a truncation that waits for a group', async t => {
   await fixture.pass(15_000, 1000)
   await failover
   equal(east.isWritable('orders'), true)
+})
+
+test('a link is deleted with offsets that it cannot commit again only if the request accepts that', async t => {
+  const fixture = await withGroups(t)
+  const { engine, cluster } = fixture.east
+  await recopy(fixture)
+  const { groups } = cluster
+  t.mock.method(groups, 'get', (id: string) =>
+    id === 'billing' ? fail('the coordinator is not available') : Map.prototype.get.call(groups, id),
+  )
+  const remove = (accept: string[]) =>
+    engine.deleteLink(engine.listLinks()[0]?.name ?? '', { force: true, validateOnly: false, accept })
+  await rejects(remove([]), { code: 'LOSS_NOT_ACCEPTED', message: /"orders".*--accept GROUP_OFFSETS_DELETED/ })
+  ok(keptGroups(fixture).includes('billing'))
+  const [{ warnings }] = await Promise.all([remove(['GROUP_OFFSETS_DELETED']), fixture.pass(30_000, 1000)])
+  ok(warnings.some(({ code }) => code === 'GROUP_OFFSETS_DELETED'))
 })

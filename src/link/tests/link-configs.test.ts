@@ -49,7 +49,8 @@ test('settings of mirrors and probes hold at once', async () => {
   source.logStartOffset = 10
   await fixture.mirrorAll()
   equal(log?.logStartOffset, 0)
-  await alter(fixture, [reset('topic.config.sync.include')])
+  const accepted = { validateOnly: false, accept: ['RECORDS_DELETED'] }
+  await fixture.engine.alterLinkConfigs('west', [reset('topic.config.sync.include')], accepted)
   await fixture.mirrorAll()
   equal(log?.logStartOffset, 10)
   fixture.source.failure = { failure: 'tcp', message: 'connection refused' }

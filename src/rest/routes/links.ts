@@ -8,6 +8,7 @@ import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { fromView } from '../from-view.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
+import { AcceptParameter, acceptanceIn } from '../schemas/accepted-losses.ts'
 import { ConsistencySetData } from '../schemas/consistency.ts'
 import { ClusterParams, commonErrors, Flag, LinkParams, listOf } from '../schemas/envelope.ts'
 import { CreateLinkBody, LinkData, LinkDataList, LinkReport } from '../schemas/links.ts'
@@ -94,13 +95,14 @@ function changeRoutes(app: RestApp, context: RestContext): void {
         summary: 'Delete a link; refused while a mirror is not STOPPED unless force fails them over first',
         tags: ['links'],
         params: LinkParams,
-        querystring: Type.Object({ force: Flag, validate_only: Flag, report: Flag }),
+        querystring: Type.Object({ force: Flag, validate_only: Flag, report: Flag, accept: AcceptParameter }),
         response: { 200: Type.Union([LinkReport, Type.String()]), ...commonErrors },
       },
     },
     async (request, reply) => {
       admitWhenReady(context, request, [alterCluster])
       const report = await context.engine.deleteLink(request.params.link_name, {
+        ...acceptanceIn(request.query),
         force: request.query.force === 'true',
         validateOnly: request.query.validate_only === 'true',
       })

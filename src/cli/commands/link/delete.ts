@@ -1,6 +1,7 @@
 /** `lockstep link delete` */
 
 import { RestFailure } from '../../../admin/rest-failure.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import type { LinkReport } from '../../../rest/schemas/links.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type CommandContext, confirm } from '../../context.ts'
@@ -8,7 +9,7 @@ import { failureText, PartlyFailed, withFlags } from '../../failure.ts'
 import { printData, printError, printWarnings } from '../../output.ts'
 import { counted } from '../../words.ts'
 
-interface Options {
+interface Options extends Acceptance {
   readonly force?: boolean
   readonly failOverMirrors?: boolean
   readonly dryRun?: boolean
@@ -55,7 +56,11 @@ async function deleteLink(context: CommandContext, name: string, options: Option
 }
 
 function queryNode(context: CommandContext, name: string, options: Options): Promise<LinkReport> {
-  return context.admin.deleteLink(name, { force: options.failOverMirrors, validateOnly: options.dryRun })
+  return context.admin.deleteLink(name, {
+    force: options.failOverMirrors,
+    validateOnly: options.dryRun,
+    accept: options.accept,
+  })
 }
 
 /** Names what goes, in numbers; a link that cannot be deleted is refused here, before anybody is asked. */

@@ -4,9 +4,11 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import { Phases } from '../../../core/async/phases.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { coded, distinct, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { DeleteLinkReport } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { setsOf } from '../../config/consistency-configs.ts'
 import { aclText } from '../../ports/acl-names.ts'
 import type { StateRecord } from '../../ports/index.ts'
@@ -66,7 +68,7 @@ type Context = StopContext &
 export async function deleteLink(
   context: Context,
   name: string,
-  options: { force: boolean; validateOnly: boolean },
+  options: { force: boolean; validateOnly: boolean } & Acceptance,
 ): Promise<DeleteLinkReport> {
   await context.journal.certain()
   const link = requireLink(context, name)
@@ -114,6 +116,7 @@ export async function deleteLink(
       warnings: [...warnings, ...refusals, ...deletionWarnings(retried.map(of => of.mirrorTopic))],
     }
   }
+  if (link.deletingSinceMs === undefined) assertAccepted(options, await returnKeptOffsets(context, link.linkId))
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
     await recordIntent(context, link)
@@ -211,15 +214,7 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
   const ofStops = (await failOverAll(context, linkId, { isPreview: false })).filter(
     ({ code }) => code !== 'RETENTION_HELD',
   )
-  // The offsets that a recopy has kept go with the link too.
-  await mapAll(topicsWithKeptOffsets(context, linkId), id =>
-    returnOffsets(context, id).catch(error =>
-      context.logger.warn('could not commit the offsets that a recopy has kept', {
-        topic: id.mirrorTopic,
-        error: messageOf(error),
-      }),
-    ),
-  )
+  ofStops.push(...(await returnKeptOffsets(context, linkId)))
   const ofWindows = await endRetryWindows(context, linkId)
   // A hold that cannot be checked is reported like one that is still needed.
   const held = context.desired.mirrorsOf(linkId).filter(isRetentionHeld)
@@ -240,6 +235,18 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     context.logger.info('link deleted', { link: link.name })
   })
   return warnings
+}
+
+/** The offsets that a restore has kept go with the link. Resolves to a warning for each topic that still needs them. */
+async function returnKeptOffsets(context: Context, linkId: LinkRecord['linkId']): Promise<Warning[]> {
+  const problems = await mapAll(topicsWithKeptOffsets(context, linkId), id =>
+    returnOffsets(context, id).then(
+      () => false as const,
+      error =>
+        `Only the link has the group offsets that a restore of "${id.mirrorTopic}" has kept: ${messageOf(error)}.`,
+    ),
+  )
+  return coded('GROUP_OFFSETS_DELETED', ...problems)
 }
 
 const NO_RESULT: ActionResult = { partitions: [], openTransactions: 0 }
