@@ -226,7 +226,7 @@ const rows = {
     scope: 'topic',
     drill: 'WARNING',
     meaning:
-      'A recopy or the deletion of its link would delete group offsets that the nodes cannot read, or may not commit again.',
+      'A recopy or the deletion of its link would delete group offsets that the nodes cannot read or commit, or whose group has members.',
   },
   STILL_WRITTEN: {
     scope: 'topic',
