@@ -78,10 +78,12 @@ export class ReleasedRunbooks {
     const { mode } = run
     await this.#addApplication(mode)
     const commands = await this.#plan(run)
-    const move = commands.findIndex(command => /^lockstep (cutover|mirror failover .*--wait)/.test(command))
+    const move = commands.findIndex(command => /^lockstep (cutover|switchover|mirror failover .*--wait)/.test(command))
     ok(move > 0, commands.join('\n'))
+    // The later steps of a standby's runbook need a disaster.
+    const end = commands[move]?.startsWith('lockstep switchover') ? move + 1 : commands.length
     try {
-      for (const [index, command] of commands.entries()) {
+      for (const [index, command] of commands.slice(0, end).entries()) {
         await site.perform(command)
         if (command.startsWith('lockstep apply')) await this.#assertReady(mode)
         if (index === move) await this.#assertMoved(mode)
@@ -115,14 +117,15 @@ export class ReleasedRunbooks {
         ? ''
         : `--destination-bootstrap-server ${destination.side.bootstrap} --destination-command-config ${user}.properties`,
       isScript ? '' : await nodeOption(),
+      purpose === 'disaster-recovery' && !isBefore(release, '0.6.0') ? await nodeOption(1, '--source-node') : '',
     ].join(' ')
     await installLauncher(site.folder, await previousRelease(release))
     await site.run(plan)
     const [granting = ''] = site.commandsOf(mode)
-    match(granting, /grants\.sh/)
+    match(granting, /grants(-both-ways)?\.sh/)
     await site.run(granting)
     const commands = site.commandsOf(mode)
-    doesNotMatch(commands.join('\n'), /grants\.sh/)
+    doesNotMatch(commands.join('\n'), /grants(-both-ways)?\.sh/)
     await installLauncher(site.folder, repositoryRoot)
     if (isScript) {
       await site.run(`${plan} --force`)
