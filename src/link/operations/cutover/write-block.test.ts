@@ -431,7 +431,10 @@ test('a block on a topic that is mirrored again shows in health, the metric and 
   await run(fixture, 6)
   deepEqual([link().health.level, link().health.reasons[0]?.code], ['UNHEALTHY', 'SOURCE_WRITE_BLOCKED'])
   ok((link().cutover?.blockedMs ?? 0) >= 5000)
-  await rejects(begin(fixture, { selection, blockWrites: false }), /not ready.*Neither cluster accepts writes to orders.*--unblock/)
+  await rejects(
+    begin(fixture, { selection, blockWrites: false }),
+    /not ready.*Neither cluster accepts writes to orders.*--unblock/,
+  )
   match(textsOf(view(fixture).warnings).join(), /^Neither cluster/)
   await unblock(fixture)
   deepEqual([link().health.level, link().cutover?.blockedMs], ['HEALTHY', 0])
