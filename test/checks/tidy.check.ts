@@ -63,7 +63,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'adapters/source/source-apis.ts',
     'link/ports/index.ts',
   ],
-  rest: ['core', 'link/index.ts', 'link/api/engine-api.ts'],
+  rest: ['core', 'link/index.ts', 'link/api/engine-api.ts', 'link/api/unaccepted-loss.ts'],
   admin: [
     'core/address-attempt.ts',
     'core/vocabulary/cutover-settings.ts',
