@@ -10,6 +10,7 @@ import { AclPattern, WILDCARD } from '../../../../../src/broker/metadata/acl.ts'
 import { messageOf } from '../../../../../src/core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../../../src/core/uuid.ts'
 import { FindCoordinatorApi } from '../../../../../src/kafka/protocol/messages/10-find-coordinator.ts'
+import { allowEveryone, denyWrites, isWriteBlock, markerOf } from '../../../../../src/link/ports/write-block-acls.ts'
 import { CarelessOperator, type Cluster, type Desk, FAILOVER_MS } from '../../../careless/operator.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
@@ -65,6 +66,8 @@ function groupsOf(plan: CarelessPlan): GroupKind[] {
 }
 
 class History {
+  /** The sites at which the deletion of a link has reported a write block that stays. */
+  readonly #leftBlocked = new Set<Site>()
   readonly #sites: Sites<CarelessPlan>
   readonly #terminals: Terminals
   readonly #outages: Outages
@@ -216,6 +219,7 @@ class History {
   async #makeWritable(): Promise<void> {
     for (const topic of this.#topics)
       for (const copy of [topic.home, topic.at(topic.home.site.peer)]) {
+        if (this.#leftBlocked.has(copy.site)) await this.#removeBlock(copy)
         if (await this.#remedy(topic, copy)) continue
         // A node may refuse to make a second copy writable while the primary responds.
         this.#outages.start(copy.site.peer, 'lostSites', FAILOVER_MS)
@@ -224,6 +228,14 @@ class History {
       }
     await this.#pass(10_000, () => this.#topics.every(({ isMoving }) => !isMoving))
     await this.#pass(9000)
+  }
+
+  /** The manual's `kafka-acls` commands for a write block that has outlived its link. */
+  async #removeBlock({ site, name }: Copy): Promise<void> {
+    const { controller } = site.broker.node
+    const acls = [...controller.image.acls.values()]
+    const block = [denyWrites(name), allowEveryone(name)].filter(entry => isWriteBlock(entry, acls))
+    await this.#await(controller.acls.deleteAcls([...block, ...block.map(markerOf)]))
   }
 
   async #loseDisks(): Promise<void> {
@@ -263,6 +275,7 @@ class History {
     const result = await send()
     consent.endedMs = sites.elapsedMs
     sites.count(result.code === 0 ? 'successful requests' : 'failed requests')
+    if (/only\s+kafka-acls\s+can\s+remove/.test(result.text)) this.#leftBlocked.add(consent.site.peer)
     if (result.text.includes('--accept ')) sites.count('offers to accept a loss')
     return result
   }
