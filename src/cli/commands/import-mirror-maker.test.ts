@@ -35,7 +35,7 @@ async function assertSameLinks(content: string | Buffer, plain: string): Promise
   deepEqual(configsOf(actual), configsOf(expected))
 }
 
-const PLAIN = `${DEDICATED}topics=a,b\ngroups=café\nrefresh.topics.interval.seconds=8\n`
+const PLAIN = `${DEDICATED}topics=a,b\ngroups=café\nrefresh.topics.interval.seconds=8\nreplication.factor=2\n`
 
 for (const [form, content] of Object.entries({
   'ISO 8859-1': Buffer.from(PLAIN, 'latin1'),
@@ -46,7 +46,7 @@ for (const [form, content] of Object.entries({
   'a key that Kubernetes also has': `kind: test\n${PLAIN}`,
   'a line of dashes': PLAIN.replace('groups', '----- groups -----\ngroups'),
   'no-break spaces in free text': `! a\u00a0b\n${PLAIN}B.ssl.key.password=a\u00a0b`,
-  'signs and leading zeros': `${PLAIN.replace('=8', '=+8')}replication.factor=02`,
+  'signs and leading zeros': PLAIN.replace('=8', '=+8').replace('factor=2', 'factor=02'),
 }))
   test(`a properties file may have ${form}`, () => assertSameLinks(content, PLAIN))
 
