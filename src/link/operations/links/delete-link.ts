@@ -17,7 +17,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import { isInProgress } from '../../state/records/cutover-record.ts'
 import type { FailoverRecord } from '../../state/records/failover-record.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
-import { hasSourceOffsets } from '../../state/records/mirror-phase.ts'
+import { hasSourceOffsets, isStopping } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { tombstone } from '../../state/records/record-codec.ts'
 import {
@@ -124,7 +124,7 @@ export async function deleteLink(
   const schemas = context.runtime(link.linkId)?.schemas
   const mayLeaveLocks = options.force || link.deletingSinceMs !== undefined
   try {
-    warnings.push(...(await finishLinkDeletion(context, link.linkId, { mayLeaveLocks })))
+    warnings.push(...(await finishLinkDeletion(context, link.linkId, { mayLeaveLocks, accept: options.accept })))
   } catch (error) {
     schemas?.keep()
     throw error
@@ -185,6 +185,10 @@ async function retentionWarnings(context: Context, link: LinkRecord, topics: rea
   ]
 }
 
+interface DeletionOptions extends Acceptance {
+  readonly mayLeaveLocks: boolean
+}
+
 /**
  * Runs the steps after the durable intent, and resolves to warnings. The reconciler repeats them after a crash until
  * the link is deleted.
@@ -192,10 +196,10 @@ async function retentionWarnings(context: Context, link: LinkRecord, topics: rea
 export function finishLinkDeletion(
   context: Context,
   linkId: LinkRecord['linkId'],
-  { mayLeaveLocks = true } = {},
+  options: DeletionOptions = { mayLeaveLocks: true },
 ): Promise<Warning[]> {
   const running = context.linkDeletions
-  const attempt = (): Promise<Warning[]> => runDeletion(context, linkId, mayLeaveLocks)
+  const attempt = (): Promise<Warning[]> => runDeletion(context, linkId, options)
   const shared = running.get(linkId)
   if (shared) return shared.catch(attempt)
   const own = attempt().finally(() => running.delete(linkId))
@@ -203,7 +207,11 @@ export function finishLinkDeletion(
   return own
 }
 
-async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLeaveLocks: boolean): Promise<Warning[]> {
+async function runDeletion(
+  context: Context,
+  linkId: LinkRecord['linkId'],
+  options: DeletionOptions,
+): Promise<Warning[]> {
   await context.journal.certain()
   for (const creation of context.desired
     .creations()
@@ -214,7 +222,10 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
   const ofStops = (await failOverAll(context, linkId, { isPreview: false })).filter(
     ({ code }) => code !== 'RETENTION_HELD',
   )
-  ofStops.push(...(await returnKeptOffsets(context, linkId)))
+  // The failover may have deferred a rewind. The reconciler accepts no loss, so it keeps trying.
+  const unreturned = await returnKeptOffsets(context, linkId)
+  assertAccepted(options, unreturned)
+  ofStops.push(...unreturned)
   const ofWindows = await endRetryWindows(context, linkId)
   // A hold that cannot be checked is reported like one that is still needed.
   const held = context.desired.mirrorsOf(linkId).filter(isRetentionHeld)
@@ -225,7 +236,7 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
     const link = context.desired.link(linkId)
     if (!link) return
     const left = await context.runtime(linkId)?.schemas.releaseAll()
-    if (left && !mayLeaveLocks) throw linkError('LINK_HAS_LOCKED_SUBJECTS', { link: link.name, ...left })
+    if (left && !options.mayLeaveLocks) throw linkError('LINK_HAS_LOCKED_SUBJECTS', { link: link.name, ...left })
     if (left) context.logger.warn(lockedWarning(left), { link: link.name })
     const open = openTopics(context, link)
     if (open.length > 0) throw linkError('LINK_HAS_MIRRORS', { link: link.name, topics: open })
@@ -237,16 +248,23 @@ async function runDeletion(context: Context, linkId: LinkRecord['linkId'], mayLe
   return warnings
 }
 
-/** The offsets that a restore has kept go with the link. Resolves to a warning for each topic that still needs them. */
+/** The offsets that a restore or a stop has kept go with the link. Resolves to a warning for each topic that needs them. */
 async function returnKeptOffsets(context: Context, linkId: LinkRecord['linkId']): Promise<Warning[]> {
-  const problems = await mapAll(topicsWithKeptOffsets(context, linkId), id =>
-    returnOffsets(context, id).then(
-      () => false as const,
-      error =>
-        `Only the link has the group offsets that a restore of "${id.mirrorTopic}" has kept: ${messageOf(error)}.`,
-    ),
-  )
+  const problems = await mapAll(topicsWithKeptOffsets(context, linkId), async id => {
+    const cause = await returnOffsets(context, id).then(() => membersText(context, id), messageOf)
+    return (
+      cause !== undefined &&
+      `Only the link has the offsets to which groups of "${id.mirrorTopic}" must return: ${cause}. The nodes keep trying.`
+    )
+  })
   return coded('GROUP_OFFSETS_DELETED', ...problems)
+}
+
+/** Names the groups that `returnOffsets` has just been unable to lower. It does not try while the mirror is stopping. */
+function membersText({ desired }: Context, { linkId, mirrorTopic }: MirrorId): string | undefined {
+  const left = desired.keptOffsets(linkId).filter(({ topic, isTruncated }) => isTruncated && topic === mirrorTopic)
+  if (left.length === 0 || isStopping(desired.mirror(linkId, mirrorTopic))) return undefined
+  return `the groups ${listed(left.map(({ group }) => group))} have members`
 }
 
 const NO_RESULT: ActionResult = { partitions: [], openTransactions: 0 }
