@@ -11,7 +11,7 @@ import { batchesIn } from '../kafka/protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../kafka/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../kafka/protocol/batches/control-batch.ts'
 import { linkError } from '../link/api/errors.ts'
-import { batchAt, mirrorRequest } from '../link/fakes/engine-fixture.ts'
+import { batchAt, linkRequest, mirrorRequest } from '../link/fakes/engine-fixture.ts'
 import { PeerFixture } from '../link/fakes/peer-clusters.ts'
 import { runAction } from '../link/fakes/reversed-peers.ts'
 import { FakeEngine, fakeContext } from '../rest/fakes/fake-engine.ts'
@@ -44,7 +44,12 @@ async function failedOver(t: TestContext, common = [batchAt(0, 3)], stranded = [
   for (const batch of stranded) east.write('orders', batch)
   west.write('orders', batchAt(west.end('orders') ?? 0, 2, { timeMs: 3000 }))
   await fixture.pass(2000)
+  return await served(t, fixture, 'orders')
+}
 
+/** Runs the CLI against east, which restores the topic `name`. */
+async function served(t: TestContext, fixture: PeerFixture, name: string) {
+  const { east } = fixture
   const denied = new Set<string>()
   const access = {
     firstDenied: (_: unknown, needs: readonly Need[]) => needs.find(n => denied.has(`${n.operation} ${n.resource}`)),
@@ -65,13 +70,13 @@ async function failedOver(t: TestContext, common = [batchAt(0, 3)], stranded = [
     return await rows
   }
   const run = async (args: readonly string[], change: Partial<Terminal> & { answer?: string } = {}) => {
-    const selection = args.includes('--pattern') ? [] : ['orders']
+    const selection = args.includes('--pattern') ? [] : [name]
     const terminal = Object.assign(fakeTerminal({ answer: change.answer }), change)
     const program = new Program({ terminal, env: { LOCKSTEP_URL: url, HOME: '/nonexistent' } }, '')
     const code = await program.run(['mirror', 'truncate-and-restore', ...selection, '--link', 'twin', ...args])
     return { code, ...terminal.written, asked: terminal.asked }
   }
-  const topic = east.cluster.topicNamed('orders')
+  const topic = east.cluster.topicNamed(name)
   ok(topic)
   return {
     fixture,
@@ -83,7 +88,7 @@ async function failedOver(t: TestContext, common = [batchAt(0, 3)], stranded = [
     recopy: (more: readonly string[] = [], change?: Parameters<typeof run>[1]) =>
       run(['--recopy', '--export-dir', directory, ...more], change),
     files: (pattern = '**/*.log*') => globSync(join(directory, pattern)).sort(),
-    isKept: () => east.cluster.topicNamed('orders') === topic && east.isWritable('orders'),
+    isKept: () => east.cluster.topicNamed(name) === topic && east.isWritable(name),
   }
 }
 
@@ -122,6 +127,32 @@ test('a recopy shows its cost, asks, exports the stranded batches, and then repl
     [fixture.east.status('orders'), fixture.east.contents('orders')],
     ['ACTIVE', fixture.west.contents('orders')],
   )
+})
+
+test("on a link with a prefix, the printed command writes foreign records to the source's topic", async t => {
+  const fixture = new PeerFixture()
+  const { east, west } = fixture
+  east.cluster.canTruncate = false
+  for (const side of [east, west]) await side.start()
+  await fixture.settle()
+  const request = linkRequest('twin', { 'cluster.link.prefix': 'west.' })
+  await east.engine.createLink(request, { validateOnly: false, validateLink: true })
+  west.cluster.addTopic('orders', 1)
+  west.write('orders', batchAt(0, 3))
+  await east.engine.createMirror('twin', { ...mirrorRequest('orders'), mirrorTopicName: 'west.orders' })
+  await fixture.pass(1000)
+  const { recopy, topic, files } = await served(t, fixture, 'west.orders')
+  const [log] = topic.logs
+  ok(log)
+  log.refusal = { kind: 'fatal', reason: 'another client has written offset 3', isForeignWrite: true }
+  west.write('orders', batchAt(3, 2))
+  await fixture.pass(1000)
+  log.append(batchAt(3, 1, { timeMs: 2000 }))
+  log.refusal = undefined
+  const { code, out, err } = await recopy()
+  equal(code, 0, out + err)
+  const [, pattern = ''] = /lockstep tail produce (\S+)[\s\\]+--topic TOPIC/.exec(out) ?? []
+  deepEqual([globSync(pattern.replace('TOPIC', 'orders')), files().length], [files(), 1])
 })
 
 test('history needs its flag, and transactions that cross the end of a range keep their outcome', async t => {

@@ -155,7 +155,7 @@ function printFiles({ terminal }: CommandContext, files: readonly ExportedFile[]
 export function printTailCommands(
   { terminal, format }: CommandContext,
   files: readonly ExportedFile[],
-  { isRepeated }: { readonly isRepeated: boolean },
+  { isRepeated, prefix }: { readonly isRepeated: boolean; readonly prefix: string },
 ): void {
   if (format !== 'human') return
   const [stranded, history] = ['stranded', 'history'].map(kind => files.find(file => file.kind === kind)?.pattern)
@@ -163,7 +163,7 @@ export function printTailCommands(
     stranded && ['Read the stranded records:', `read ${stranded('*')}`],
     stranded && [
       'Write each input topic to the new primary. Applications repeat their output.',
-      `produce ${stranded('TOPIC')} --bootstrap-server HOST:PORT --command-config FILE`,
+      `produce ${stranded(`${prefix}TOPIC`)}${prefix && ' --topic TOPIC'} --bootstrap-server HOST:PORT --command-config FILE`,
     ],
     history && ['Read the history:', `read ${history('*')}`],
   ]

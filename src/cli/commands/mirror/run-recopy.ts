@@ -71,6 +71,9 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
   const shown = new Set(chosen.flatMap(row => row.warnings))
   if (!(await recopy.confirm(chosen))) printWarnings(context, warningsOf(chosen))
   await checkExportDirectory(recopy)
+  // An export has the mirror's name, and its records belong in the source's topic.
+  const configs = await context.admin.describeLinkConfigs(recopy.link)
+  const prefix = configs.find(({ name }) => name === 'cluster.link.prefix')?.value ?? ''
 
   const run = new Run(context, recopy, preview)
   try {
@@ -86,7 +89,7 @@ export async function runRecopy(context: CommandContext, recopy: Recopy): Promis
     if (recopy.report) recopy.report(rows, run.files)
     else if (rows.length > 0 || preview.length === 0)
       printRestoreRows(context, rows, { byPartition: recopy.includePartitions, files: run.files })
-    printTailCommands(context, run.files, run)
+    printTailCommands(context, run.files, { isRepeated: run.isRepeated, prefix })
     warnOfUnreplaced(context, [...run.unreplaced])
   }
   const refusal = refusalText(run.results)
