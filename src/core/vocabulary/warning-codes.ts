@@ -113,7 +113,8 @@ const rows = {
   SOURCE_WRITES: {
     scope: 'topic',
     drill: 'INFO',
-    meaning: 'The source topic has received writes recently, or could not be checked for them.',
+    meaning:
+      'Producers may still write to the source topic. The records that they write after the promote are missing on this cluster.',
   },
   COPY_UNCHECKED: {
     scope: 'topic',
@@ -130,7 +131,7 @@ const rows = {
   CONTROL_BATCHES: {
     scope: 'topic',
     drill: 'INFO',
-    meaning: 'The topic has or gets markers, which some clients cannot read.',
+    meaning: 'The topic has or gets markers, which some clients cannot read, or deliver as messages.',
   },
   ENDS_WITH_MARKER: {
     scope: 'topic',
@@ -205,7 +206,8 @@ const rows = {
   LAST_COPY: {
     scope: 'topic',
     drill: 'WARNING',
-    meaning: 'A mirror that is to be deleted has records that its source lacks, or could not be compared with it.',
+    meaning:
+      'The deletion of a mirror removes the only copy of some records, or the mirror could not be compared with its source.',
   },
   TRUNCATION: {
     scope: 'topic',
@@ -226,7 +228,7 @@ const rows = {
     scope: 'topic',
     drill: 'WARNING',
     meaning:
-      'A recopy or the deletion of its link would delete group offsets that the nodes cannot read or commit, or whose group has members.',
+      'A recopy or the deletion of a link drops group offsets that the nodes cannot read or commit now, so those groups can skip records.',
   },
   STILL_WRITTEN: {
     scope: 'topic',
@@ -311,7 +313,8 @@ const rows = {
   GROUPS_UNKNOWN: {
     scope: 'request',
     drill: 'WARNING',
-    meaning: 'The link cannot find out whether groups that it neither syncs nor excludes read mirrored topics.',
+    meaning:
+      'The link cannot find out whether groups that it neither syncs nor excludes read mirrored topics. Such groups can skip records.',
   },
   GROUP_OFFSETS_CLEARED: {
     scope: 'topic',
@@ -348,7 +351,8 @@ const rows = {
   ACCESS_UNKNOWN: {
     scope: 'request',
     drill: 'UNKNOWN',
-    meaning: 'ACLs, a default, users or quotas could not be read, so they were not compared.',
+    meaning:
+      'ACLs, a default, users or quotas could not be read and compared, so clients may be refused at the destination.',
   },
   CREDENTIALS_NOT_COPIED: {
     scope: 'request',
@@ -375,7 +379,7 @@ const rows = {
     scope: 'request',
     drill: 'WARNING',
     meaning:
-      'A mirror has fewer replicas than its source topic, or a lower min.insync.replicas. It fails a cutover and a drill if the cluster allows more.',
+      'A mirror has fewer replicas than its source topic, or a lower min.insync.replicas, so fewer broker failures can lose records. It fails a cutover and a drill if the cluster allows more.',
   },
   CLUSTERS_DIFFER: {
     scope: 'request',
@@ -387,7 +391,11 @@ const rows = {
     drill: 'UNKNOWN',
     meaning: 'A part of the comparison could not be read, so its result is unknown.',
   },
-  SOURCE_CONNECTION: { scope: 'request', drill: 'FAILED', meaning: 'A new connection to the source fails.' },
+  SOURCE_CONNECTION: {
+    scope: 'request',
+    drill: 'FAILED',
+    meaning: 'A new connection to the source fails, so mirroring can stop.',
+  },
   CONNECT_STATUS: {
     scope: 'request',
     drill: 'WARNING',
