@@ -18,7 +18,7 @@ export const mirrorActionOptions = {
   },
   useRecoveryPoint: {
     field: 'use_recovery_point',
-    summary: 'rewind groups to the recovery point, however old it is',
+    summary: 'rewind groups to the recovery point, even beyond a limit that the link sets',
   },
   useLatestOffsets: {
     field: 'use_latest_offsets',

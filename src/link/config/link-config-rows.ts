@@ -123,8 +123,9 @@ const syncRows = {
   ),
   'consumer.offset.rewind.max.ms': ms(
     900_000,
-    'How far a failover may rewind groups to the recovery point. It gives up the topics that are further behind. ' +
-      "It also limits how long a mirror keeps records for them after the source's deletion. With 0, the link takes recovery points only for an objective or progress topics.",
+    'If set, how far a failover may rewind groups to the recovery point. Output in topics that are further behind is then missing. ' +
+      'While it is not set, a failover uses a recovery point of any age. ' +
+      "The value or its default also limits how long a mirror keeps records for the groups after the source's deletion. With 0, the link takes recovery points only for an objective or progress topics.",
     0,
   ),
   'recovery.point.objective.ms': intRow({

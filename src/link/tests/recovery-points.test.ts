@@ -6,7 +6,7 @@ import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { buildEndMarker } from '../../kafka/protocol/batches/control-batch.ts'
 import type { AlterMirrorRow } from '../api/engine-api.ts'
 import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
-import { commitAtSource } from '../fakes/groups-fixture.ts'
+import { commitAtSource, syncing } from '../fakes/groups-fixture.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
 
@@ -291,6 +291,69 @@ test('beyond the limit, the groups keep their latest offsets unless the request 
   }
 })
 
+/** The job goes on for half an hour, and none of its invoices arrives. */
+async function workWithoutOutput(fixture: RecoveryFixture): Promise<void> {
+  fixture.source.stalled.add('invoices')
+  for (let round = 0; round < 6; round++) {
+    fixture.work(10)
+    await fixture.pass(300, 60)
+  }
+}
+
+test('without a limit, the groups return to a recovery point of any age, also after a restart', async () => {
+  const fixture = await RecoveryFixture.start()
+  await workWithoutOutput(fixture)
+  fixture.loseSource()
+  await fixture.start()
+  for (const validateOnly of [true, false]) {
+    const row = await fixture.failOver({ validateOnly })
+    deepEqual(repeats(row)?.at(-1), ['billing', 60])
+    doesNotMatch(warnings(row), /may be missing/)
+  }
+  equal(fixture.offsetOf(), 100)
+})
+
+test('a limit that the operator has set applies even if it equals the default', async () => {
+  const fixture = await RecoveryFixture.start({ 'consumer.offset.rewind.max.ms': '900000' })
+  await workWithoutOutput(fixture)
+  match(warnings(await fixture.failOver()), /may be missing/)
+  equal(fixture.offsetOf(), 160)
+})
+
+test('without a limit, a failover gives up only the topics that have never reached a recovery point', async () => {
+  const fixture = new RecoveryFixture()
+  await fixture.start()
+  await fixture.engine.createLink(linkRequest('west', syncing), { validateOnly: false, validateLink: true })
+  const all = ['clicks', 'orders', 'invoices']
+  fixture.source.stalled.add('clicks')
+  for (const topic of all) {
+    fixture.source.addTopic(topic, 2)
+    if (topic === 'clicks') fixture.write(topic, 5)
+    await fixture.engine.createMirror('west', mirrorRequest(topic))
+  }
+  fixture.work(100)
+  await fixture.pass(65)
+  await workWithoutOutput(fixture)
+  match(warnings(await fixture.failOver({}, all)), /leaves out these topics, .*: clicks\. Output/)
+  equal(fixture.offsetOf(), 100)
+})
+
+test('without a limit, the mirror of a topic that the source deleted long ago rewinds no group', async () => {
+  const fixture = await RecoveryFixture.start({}, ['clicks'])
+  fixture.source.stalled.add('clicks')
+  fixture.write('clicks', 5)
+  await fixture.pass(65)
+  fixture.source.topics.delete('clicks')
+  for (let round = 0; round < 6; round++) {
+    fixture.work(10)
+    await fixture.pass(300, 60)
+  }
+  fixture.loseSource()
+  await fixture.start()
+  doesNotMatch(warnings(await fixture.failOver({}, ['orders', 'invoices', 'clicks'])), /may be missing/)
+  equal(fixture.offsetOf(), 160)
+})
+
 test('both options together are refused', async () => {
   const fixture = await lagging()
   const both = { useRecoveryPoint: true, useLatestOffsets: true }
@@ -464,6 +527,40 @@ test('a failover finishes although a group cannot be rewound, and names it', asy
   fixture.process.failNext('commit group offsets', undefined)
   await fixture.pass(2, 1)
   equal(fixture.offsetOf(), 100)
+})
+
+/** Its failover cannot rewind the group. Resolves once the deletion has been refused. */
+async function refusedDeletion() {
+  const fixture = await lagging()
+  fixture.loseSource()
+  fixture.process.failNext('commit group offsets', new Error('no coordinator'))
+  const remove = async (accept: string[]) => {
+    const deletion = fixture.engine.deleteLink('west', { force: true, validateOnly: false, accept })
+    await Promise.all([deletion, fixture.pass(20, 1)])
+  }
+  await rejects(remove([]), { code: 'LOSS_NOT_ACCEPTED', message: /"orders".*--accept GROUP_OFFSETS_DELETED/ })
+  await fixture.pass(60)
+  deepEqual([fixture.engine.describeMirror('west', 'orders').status, fixture.offsetOf()], ['STOPPED', 400])
+  return { fixture, remove }
+}
+
+test('the deletion of a link waits for a rewind that its failover has deferred, also for members', async () => {
+  const { fixture } = await refusedDeletion()
+  const billing = fixture.cluster.groups.get('billing')
+  ok(billing)
+  billing.hasMembers = true
+  fixture.process.failNext('commit group offsets', undefined)
+  await fixture.pass(120)
+  equal(fixture.engine.listLinks().length, 1)
+  billing.hasMembers = false
+  await fixture.pass(120)
+  deepEqual([fixture.engine.listLinks(), fixture.offsetOf()], [[], 100])
+})
+
+test('the deletion of a link drops a deferred rewind if the request accepts that', async () => {
+  const { fixture, remove } = await refusedDeletion()
+  await remove(['GROUP_OFFSETS_DELETED'])
+  deepEqual([fixture.engine.listLinks(), fixture.offsetOf()], [[], 400])
 })
 
 // Kafka reports the start offset -1 without an error while a share coordinator is down.

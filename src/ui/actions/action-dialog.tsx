@@ -31,8 +31,8 @@ export interface ActionDialogProps {
 
 /** Where groups resume after a failover. The first choice is the default, and has no option. */
 const RECOVERY_CHOICES: readonly (readonly [MirrorActionOption | undefined, string])[] = [
-  [undefined, 'The recovery point, unless it rewinds them by more than consumer.offset.rewind.max.ms'],
-  ['useRecoveryPoint', 'The recovery point, however old it is'],
+  [undefined, 'The recovery point, within consumer.offset.rewind.max.ms if the link sets that limit'],
+  ['useRecoveryPoint', 'The recovery point, however old it is, even beyond that limit'],
   [
     'useLatestOffsets',
     'Their latest offsets, even if their output is not mirrored. This also gives up any consistent cut',

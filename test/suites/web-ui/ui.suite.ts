@@ -368,7 +368,7 @@ test('a mirror is failed over during an outage of its source, and only by its na
     .waitFor()
   await dialogOf(page).getByText('since last in sync with the source').waitFor()
   const choices = dialogOf(page).getByRole('group', { name: 'Consumer groups resume from' })
-  await choices.getByRole('radio', { name: /unless it rewinds/, checked: true }).waitFor()
+  await choices.getByRole('radio', { name: /if the link sets that limit/, checked: true }).waitFor()
   await choices.getByRole('radio', { name: /however old/ }).check()
   const repeated = page.waitForRequest(
     request => request.url().includes('validate_only=true') && /latest/.test(request.postData() ?? ''),

@@ -82,16 +82,17 @@ export function choosePoint(parts: Parts, link: Link, request: RecoveryRequest):
   // The limit is about the repeated work. The time since the source was lost adds none.
   const latestMs = offsets.reduce((max, { latest }) => Math.max(max, latest.sinceMs + 1), 0)
   const rewindMaxMs = configs.must(REWIND_KEY)
+  // Repeats are safe, and missing output is not. Only a limit that the operator has set accepts that loss.
+  const isUnlimited = useRecoveryPoint === true || !configs.overrides.has(REWIND_KEY)
   const mayGiveUp =
-    !useLatestOffsets &&
-    latestMs - (ofAll.timeMs ?? 0) > rewindMaxMs &&
-    !(useRecoveryPoint && ofAll.timeMs !== undefined)
+    !useLatestOffsets && latestMs - (ofAll.timeMs ?? 0) > rewindMaxMs && !(isUnlimited && ofAll.timeMs !== undefined)
   // Topics that are too far behind must not end the protection of the applications that do not write to them.
-  const recent = mayGiveUp ? points.recentPointOf(mirrors, latestMs - rewindMaxMs) : undefined
+  const oldestMs = mayGiveUp ? [...(isUnlimited ? [0] : []), latestMs - rewindMaxMs] : []
+  const recent = oldestMs.map(ms => points.recentPointOf(mirrors, ms)).find(({ timeMs }) => timeMs !== undefined)
   const partial = recent?.timeMs !== undefined && recent.timeMs < latestMs ? recent : undefined
   const { timeMs: pointMs, heldBackBy } = partial ?? ofAll
   const rewindMs = Math.max(0, latestMs - (pointMs ?? 0))
-  const rewinds = !useLatestOffsets && (useRecoveryPoint === true || rewindMs <= rewindMaxMs)
+  const rewinds = !useLatestOffsets && (isUnlimited || rewindMs <= rewindMaxMs)
   const choice = pointMs === undefined ? undefined : { pointMs, rewinds }
   return {
     choice,
