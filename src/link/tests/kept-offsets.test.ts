@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
 import { type FakeGroups, writeOffsets } from '../fakes/fake-groups.ts'
 import type { PeerFixture } from '../fakes/peer-clusters.ts'
+import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
 import { DesiredState } from '../state/desired-state.ts'
 import { decodeStateRecord } from '../state/records/record-codec.ts'
@@ -196,4 +197,17 @@ test('a link is deleted with offsets that it cannot commit again only if the req
   ok(keptGroups(fixture).includes('billing'))
   const [{ warnings }] = await Promise.all([remove(['GROUP_OFFSETS_DELETED']), fixture.pass(30_000, 1000)])
   ok(warnings.some(({ code }) => code === 'GROUP_OFFSETS_DELETED'))
+})
+
+test('a deletion that waits for a deferred rewind ends once a request accepts the loss', async () => {
+  const fixture = await RecoveryFixture.start()
+  fixture.source.stalled.add('invoices')
+  fixture.work(300)
+  await fixture.pass(65)
+  fixture.loseSource()
+  fixture.process.failNext('commit group offsets', new Error('no coordinator'))
+  const remove = (accept: string[]) => fixture.engine.deleteLink('west', { force: true, validateOnly: false, accept })
+  await Promise.all([rejects(remove([]), { code: 'LOSS_NOT_ACCEPTED' }), fixture.pass(20, 1)])
+  await Promise.all([remove(['GROUP_OFFSETS_DELETED']), fixture.pass(20, 1)])
+  deepEqual([fixture.engine.listLinks(), fixture.offsetOf()], [[], 400])
 })

@@ -529,38 +529,24 @@ test('a failover finishes although a group cannot be rewound, and names it', asy
   equal(fixture.offsetOf(), 100)
 })
 
-/** Its failover cannot rewind the group. Resolves once the deletion has been refused. */
-async function refusedDeletion() {
+test('the deletion of a link waits for a rewind that its failover has deferred, also for members', async () => {
   const fixture = await lagging()
+  const { engine } = fixture
   fixture.loseSource()
   fixture.process.failNext('commit group offsets', new Error('no coordinator'))
-  const remove = async (accept: string[]) => {
-    const deletion = fixture.engine.deleteLink('west', { force: true, validateOnly: false, accept })
-    await Promise.all([deletion, fixture.pass(20, 1)])
-  }
-  await rejects(remove([]), { code: 'LOSS_NOT_ACCEPTED', message: /"orders".*--accept GROUP_OFFSETS_DELETED/ })
-  await fixture.pass(60)
-  deepEqual([fixture.engine.describeMirror('west', 'orders').status, fixture.offsetOf()], ['STOPPED', 400])
-  return { fixture, remove }
-}
-
-test('the deletion of a link waits for a rewind that its failover has deferred, also for members', async () => {
-  const { fixture } = await refusedDeletion()
+  const deletion = engine.deleteLink('west', { force: true, validateOnly: false })
+  await Promise.all([rejects(deletion, /"orders".*--accept GROUP_OFFSETS_DELETED/), fixture.pass(80, 1)])
+  const statuses = engine.listMirrors({ link: undefined, status: undefined }).map(({ status }) => status)
+  deepEqual([statuses, fixture.offsetOf()], [['STOPPED', 'STOPPED'], 400])
   const billing = fixture.cluster.groups.get('billing')
   ok(billing)
   billing.hasMembers = true
   fixture.process.failNext('commit group offsets', undefined)
   await fixture.pass(120)
-  equal(fixture.engine.listLinks().length, 1)
+  equal(engine.listLinks().length, 1)
   billing.hasMembers = false
   await fixture.pass(120)
-  deepEqual([fixture.engine.listLinks(), fixture.offsetOf()], [[], 100])
-})
-
-test('the deletion of a link drops a deferred rewind if the request accepts that', async () => {
-  const { fixture, remove } = await refusedDeletion()
-  await remove(['GROUP_OFFSETS_DELETED'])
-  deepEqual([fixture.engine.listLinks(), fixture.offsetOf()], [[], 400])
+  deepEqual([engine.listLinks(), fixture.offsetOf()], [[], 100])
 })
 
 // Kafka reports the start offset -1 without an error while a share coordinator is down.
