@@ -81,6 +81,12 @@ export async function acceptedConfigs(search: ConfigSearch, wanted: ConfigChange
 /** Where the search for an internal topic's limits ends: Kafka's default size, and a retention that deletes nothing. */
 const FALLBACKS: Readonly<Record<string, string>> = { [SIZE_LIMIT]: '1048588', 'retention.ms': '-1' }
 
+/** Another node has been faster, or the cluster has too few brokers. The last request then reports that to the caller. */
+const NOT_OF_CONFIGS: ReadonlySet<number> = new Set([
+  ErrorCode.TOPIC_ALREADY_EXISTS,
+  ErrorCode.INVALID_REPLICATION_FACTOR,
+])
+
 /** Creates an internal topic with as much of the `optional` configs as the cluster accepts. Rejects on an outage. */
 export async function createWithAccepted(
   optional: ReadonlyMap<string, string>,
@@ -92,8 +98,7 @@ export async function createWithAccepted(
     new Map([...changes].flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])))
   const attempt = async (changes: ConfigChanges): Promise<ApiError> => {
     const result = asValidation(await create(set(changes), true))
-    // Another node has been faster, which the last request then reports.
-    return result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? { ...result, errorCode: ErrorCode.NONE } : result
+    return NOT_OF_CONFIGS.has(result.errorCode) ? { ...result, errorCode: ErrorCode.NONE } : result
   }
   const { changes, refused } = await acceptedConfigs(
     { overrides: new Map(), defaultOf: key => FALLBACKS[key], attempt },
