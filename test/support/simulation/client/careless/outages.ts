@@ -26,6 +26,10 @@ export class Outages {
     return this.#has(site, 'lostSites')
   }
 
+  affects(site: Site): boolean {
+    return this.#present?.site === site
+  }
+
   /** Consumers wait while their coordinator is down. */
   servesGroups(site: Site): boolean {
     return !this.isLost(site) && !this.#has(site, 'emptyCoordinators')

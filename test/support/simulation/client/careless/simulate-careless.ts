@@ -31,6 +31,7 @@ const COMMANDS_PER_HISTORY = 14
 /** The operator then opens another terminal, and lets the command run on. */
 const PATIENCE_MS = 8000
 const STEP_MS = 500
+const SLOW_PRODUCER_MS = 12_000
 
 export async function simulateCareless(seed: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-careless-'))
@@ -89,7 +90,7 @@ class History {
     this.#faults = new Faults(sites)
     const groups = groupsOf(sites.plan)
     const exportDirectory = join(folder, 'stranded')
-    const world = { sites, outages: this.#outages, groups, exportDirectory }
+    const world = { sites, outages: this.#outages, faults: this.#faults, groups, exportDirectory }
     const names = sites.pick([['orders'], ['orders', 'payments']]).map(name => TOPIC_PREFIX + name)
     this.#topics = names.map(name => new Topic(world, name))
     this.#applications = new Applications(sites, this.#topics)
@@ -185,7 +186,8 @@ class History {
       await succeed(site, ['link', 'create', LINK, remote, ...sites.plan.linkOptionsOf(site.name)])
       writeFileSync(linksFile, await succeed(site, ['export']))
     }
-    await this.#pass(8000)
+    // No node can know that a slow producer will write again before it has paused once.
+    await this.#pass(sites.plan.is('slowProducers') ? SLOW_PRODUCER_MS + 1500 : 8000)
   }
 
   async #actCarelessly(): Promise<void> {
@@ -242,6 +244,8 @@ class History {
     for (const [site, factors] of this.#factors)
       for (const topic of this.#topics) {
         const copy = topic.at(site)
+        // Once the operator has deleted the replicated topic, a new mirror only has a source with one replica.
+        if (topic.deletedAt.has(site) && !this.#factors.has(site.peer)) continue
         if (copy.topicId && !factors.has(copy.topicId)) await this.#sites.turns.run(() => topic.loseDisk(copy))
         this.#sites.count('lost disks')
       }
@@ -314,7 +318,7 @@ class History {
     const { elapsedMs, plan } = this.#sites
     const { site } = topic.home
     const last = this.#lastWrites.get(topic)
-    const isDue = last?.site !== site || elapsedMs >= last.atMs + (plan.is('slowProducers') ? 12_000 : 900)
+    const isDue = last?.site !== site || elapsedMs >= last.atMs + (plan.is('slowProducers') ? SLOW_PRODUCER_MS : 900)
     if (!isDue || this.#outages.isLost(site)) return
     this.#lastWrites.set(topic, { site, atMs: elapsedMs })
     this.#applications.write(topic.home)

@@ -4,10 +4,14 @@
  */
 import assert from 'node:assert/strict'
 import type { Uuid } from '../../../../../src/core/uuid.ts'
+import { decidesGroup } from '../../../../../src/link/config/group-selection.ts'
+import { LinkConfigs } from '../../../../../src/link/config/link-configs.ts'
 import { exportedRecords } from '../../../careless/exports.ts'
 import { violationsOf, Waivers } from '../../../careless/laws.ts'
 import type { NamedLoss } from '../../../careless/named-losses.ts'
 import { Copy } from '../failback/copy.ts'
+import type { Faults } from '../failback/faults.ts'
+import { LINK } from '../failback/plan.ts'
 import type { Site, Sites } from '../failback/sites.ts'
 import type { WrittenRecord } from '../failback/topic.ts'
 import { DAY_MS, textOf } from '../source.ts'
@@ -19,6 +23,7 @@ import { BROKERS } from './replicas.ts'
 export interface Surroundings {
   readonly sites: Sites<CarelessPlan>
   readonly outages: Outages
+  readonly faults: Pick<Faults, 'endMs'>
   readonly groups: readonly GroupKind[]
   readonly exportDirectory: string
 }
@@ -32,6 +37,7 @@ export interface Consent {
 }
 
 const BROKERS_DEFAULT_MS = 7 * DAY_MS
+const CONVERTING: readonly string[] = ['PENDING_MIRROR', 'PENDING_SETUP_FOR_RESTORE', 'PENDING_RESTORE']
 const timeOf = (text: string): number => Number(/ at (\d+) /.exec(text)?.[1])
 
 export class Topic {
@@ -42,6 +48,8 @@ export class Topic {
   readonly avoided: Copy | undefined
   readonly consents = new Set<Consent>()
   readonly readOnlyAt: string[] = []
+  /** The sites at which a request has deleted the topic on purpose. */
+  readonly deletedAt = new Set<Site>()
   /** The copy that the producers and the groups use. */
   home: Copy
   readonly #world: Surroundings
@@ -53,6 +61,10 @@ export class Topic {
   readonly #everHeld = new Map<Uuid | undefined, Set<string>>()
   /** The copies that their node has last reported as a mirror, or as about to become one. */
   readonly #mirrors = new Set<Copy>()
+  /** By copy, the groups that its link neither selected nor excluded when it was last a mirror. */
+  readonly #unselected = new Map<Copy, readonly string[]>()
+  /** The copies that were last seen to become a mirror. A failover only frees them, and no sync could help a group. */
+  readonly #converting = new Set<Copy>()
   /** The copy that has taken over, and when the applications will have been restarted there. */
   #move: { readonly to: Copy; readonly atMs: number } | undefined
   /** From a takeover that may strand records until one copy follows the other again. */
@@ -110,6 +122,7 @@ export class Topic {
   /** One step of the brokers' retention and of the applications, followed by the laws. */
   async advance(): Promise<void> {
     const held = await this.#held()
+    this.#excuseUnselectedGroups()
     this.#followTakeovers()
     await this.#waiveUnsyncedGroups()
     this.#waive(held)
@@ -124,6 +137,7 @@ export class Topic {
     const [own, peer] = copy === this.copies[0] ? [east, west] : [west, east]
     this.#world.sites.note(`${copy} is deleted`)
     if (!this.#named('deletion').some(({ site }) => site === copy.site)) return
+    this.deletedAt.add(copy.site)
     // The records of an open transaction can still be acknowledged.
     for (const [text, { acknowledgedMs }] of this.written)
       if ((own.has(text) || acknowledgedMs === undefined) && !peer.has(text)) this.#waivers.lost.add(text)
@@ -170,6 +184,9 @@ export class Topic {
       if (view && view.status !== 'STOPPED') {
         if (!this.#mirrors.has(copy)) sites.note(`${copy} is ${view.status}`)
         this.#mirrors.add(copy)
+        this.#unselected.set(copy, this.#undecidedBy(coordinator))
+        if (CONVERTING.includes(view.status)) this.#converting.add(copy)
+        else this.#converting.delete(copy)
         const isFollowing = view.status === 'ACTIVE' && view.lagTotal === 0 && copy !== this.home && !this.#move
         if (isFollowing && this.home.topicId) this.#mayDiverge = false
       } else if ((copy.isWritable || !copy.topicId) && this.#mirrors.delete(copy) && copy.topicId) {
@@ -198,12 +215,34 @@ export class Topic {
       if (!everHeld?.has(text)) this.#waivers.unread.add(text)
   }
 
-  /** It also runs between moves, because an offset that the standby has had once must not vanish. */
+  #undecidedBy(coordinator: NonNullable<Site['coordinator']>): string[] {
+    const set = coordinator.describeLinkConfigs(LINK).filter(({ isDefault }) => !isDefault)
+    const isDecided = decidesGroup(new LinkConfigs(new Map(set.map(({ name, value }) => [name, value ?? '']))))
+    return this.#groups.map(({ kind }) => kind.name).filter(name => !isDecided(name))
+  }
+
+  /** A failover gives up a group that the link does not select only if the source could not show that group. */
+  #excuseUnselectedGroups(): void {
+    const { sites, outages, faults } = this.#world
+    for (const { site } of this.#named('stranded')) {
+      const copy = this.at(site)
+      const isSilent = outages.affects(site.peer) || sites.elapsedMs <= faults.endMs || !this.at(site.peer).topicId
+      const groups = this.#unselected.get(copy) ?? []
+      if (this.#mirrors.has(copy) && groups.length > 0 && (isSilent || this.#converting.has(copy)))
+        this.consents.add({ site, losses: [{ kind: 'offsets', groups, isLasting: false }], endedMs: sites.elapsedMs })
+    }
+  }
+
+  /**
+   * A failover can come before the first sync of a selected group. This also runs between moves, because an offset that
+   * the standby has had once must not vanish.
+   */
   async #waiveUnsyncedGroups(): Promise<void> {
     for (const group of this.#groups.filter(({ kind }) => !kind.isResident))
       for (const copy of this.copies.filter(({ topicId }) => topicId))
         for (const partition of this.partitions) {
           if ((await group.hasEverHadOffset(copy, partition)) || !this.#hasFailedOver) continue
+          if (this.#unselected.get(copy)?.includes(group.kind.name)) continue
           for (const record of copy === this.home ? this.written.values() : [])
             if (record.partition === partition) this.#waivers.of(group.kind.name).add(record.text)
         }
