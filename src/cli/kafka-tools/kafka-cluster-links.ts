@@ -1,10 +1,19 @@
 /** `kafka-cluster-links`: the flags that Cluster Linking runbooks use, as calls of the admin client. */
+
 import { Option } from 'commander'
+import type { Acceptance } from '../../core/vocabulary/losses.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { type ConfigOptions, locating } from '../config-option.ts'
-import { type KafkaTool, nameOption, readToolConfigs, repeatableOption, type ToolContext } from './kafka-tool.ts'
+import {
+  type KafkaTool,
+  nameOption,
+  namesOption,
+  readToolConfigs,
+  repeatableOption,
+  type ToolContext,
+} from './kafka-tool.ts'
 
-interface Flags extends ConfigOptions {
+interface Flags extends ConfigOptions, Acceptance {
   readonly link?: string
   readonly clusterId?: string
   readonly consumerGroupFiltersJson?: string
@@ -42,7 +51,7 @@ export const kafkaClusterLinks: KafkaTool<Flags> = {
     },
     list: { text: 'List links', optional: ['link', 'includeTopics'], run: list },
     describe: { text: 'List links with their errors and tasks', optional: ['link', 'includeTopics'], run: describe },
-    delete: { text: 'Delete a link', required: ['link'], optional: ['force', 'validateOnly'], run: remove },
+    delete: { text: 'Delete a link', required: ['link'], optional: ['force', 'validateOnly', 'accept'], run: remove },
   },
   options: [
     nameOption('--link <name>', 'Name of the link'),
@@ -57,6 +66,7 @@ export const kafkaClusterLinks: KafkaTool<Flags> = {
     new Option('--exclude-validate-link', 'Do not check the connection to the remote cluster'),
     new Option('--include-topics', 'Show the mirror topics of each link'),
     new Option('--force', 'Fail over the mirror topics before deleting the link'),
+    namesOption('--accept <a,b>', 'Codes of the losses to accept, which a refusal names'),
   ],
 }
 
@@ -73,8 +83,8 @@ async function create({ admin, print, warn }: ToolContext, flags: Flags): Promis
 }
 
 async function remove({ admin, print, warn }: ToolContext, flags: Flags): Promise<void> {
-  const { link = '', force = false, validateOnly = false } = flags
-  const { warnings, failed_over: topics = [] } = await admin.deleteLink(link, { force, validateOnly })
+  const { link = '', force = false, validateOnly = false, accept } = flags
+  const { warnings, failed_over: topics = [] } = await admin.deleteLink(link, { force, validateOnly, accept })
   for (const topic of topics) print(`Topic ${topic} ${validateOnly ? 'would be' : 'was'} failed over.`)
   print(`Cluster link '${link}' deletion successfully ${validateOnly ? 'validated' : 'completed'}.`)
   warn(warnings)

@@ -618,7 +618,7 @@ test('a failover names the groups that the link no longer syncs, and an option w
     const fixture = await lagging()
     await fixture.engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], { validateOnly: false })
     await fixture.pass(35)
-    const text = warnings(await fixture.failOver({ useRecoveryPoint: true }))
+    const text = warnings(await fixture.failOver({ useRecoveryPoint: true, accept: ['GROUPS_NOT_SELECTED'] }))
     for (const warning of expected) match(text, warning)
     equal(fixture.offsetOf(), 400)
   }

@@ -1,5 +1,5 @@
 /** A group with offsets in a mirrored topic is synced, excluded on purpose, or a loss that the request must name. */
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { MirrorAction, MirrorActionOptions } from '../../core/vocabulary/mirror-actions.ts'
 import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
@@ -83,12 +83,50 @@ for (const which of ['deniedGroups', 'offlineGroups'] as const)
     deepEqual(await refusals(fixture, { accept: ['GROUPS_UNKNOWN'] }), [null, null])
   })
 
-test('a failover is not refused, and its dry run names the group', async t => {
+const ACCEPTED = { accept: ['GROUPS_NOT_SELECTED'] }
+
+for (const [which, configs] of [
+  ['selects other groups', selecting(SHOP)],
+  ['has no setting for groups', {}],
+] as const)
+  test(`a link that ${which} fails no topic over until the request accepts the loss`, async t => {
+    const fixture = await linked(t, configs)
+    for (const validateOnly of [true, false])
+      deepEqual(await refusals(fixture, { validateOnly }, 'failover'), ['GROUPS_NOT_SELECTED', 'GROUPS_NOT_SELECTED'])
+    equal(fixture.engine.describeMirror('west', 'clicks').status, 'ACTIVE')
+    deepEqual(await refusals(fixture, ACCEPTED, 'failover'), [null, null])
+  })
+
+test('a failover is not refused for a group that may read any topic', async t => {
+  const fixture = await linked(t)
+  fixture.source.deniedGroups.add('billing')
+  deepEqual(await refusals(fixture, {}, 'failover'), [null, null])
+})
+
+test('a failover waits for the groups only as long as for the source', async t => {
+  const fixture = await linked(t, {})
+  const thawed = Promise.withResolvers<void>()
+  fixture.source.frozen = thawed.promise
+  const refused = refusals(fixture, {}, 'failover')
+  await fixture.clock.advance(1)
+  await fixture.clock.advance(800)
+  deepEqual(await refused, [null, null])
+  thawed.resolve()
+})
+
+test('the dry run of a failover that accepts the loss names the group', async t => {
   const fixture = await linked(t)
   const selection = { names: ['orders'] }
-  const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: true })
+  const [row] = await fixture.engine.alterMirrors('west', 'failover', { selection, validateOnly: true, ...ACCEPTED })
   match(row?.warnings?.find(({ code }) => code === 'GROUPS_NOT_SELECTED')?.message ?? '', /billing/)
-  deepEqual(await refusals(fixture, {}, 'failover'), [null, null])
+})
+
+test('a forced deletion of the link is refused like a failover', async t => {
+  const { engine } = await linked(t)
+  for (const validateOnly of [true, false])
+    await rejects(engine.deleteLink('west', { force: true, validateOnly }), /billing.*--accept GROUPS_NOT_SELECTED/)
+  equal(engine.describeMirror('west', 'orders').status, 'ACTIVE')
+  await engine.deleteLink('west', { force: true, validateOnly: false, ...ACCEPTED })
 })
 
 async function pass(fixture: EngineFixture, seconds: number): Promise<void> {

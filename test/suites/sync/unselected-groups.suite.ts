@@ -70,6 +70,14 @@ test('a drill fails, and names the group', async () => {
   match(failed[0]?.message ?? '', /could skip records: billing\./)
 })
 
+test('a failover is refused while the source responds', async () => {
+  const { code, out, err } = await lockstepAt(standby.rest.origin, ['failover', '--link', 'shop', '--force'])
+  match(
+    `${code} ${out} ${err}`.replaceAll(/\s+/g, ' '),
+    /^[13] .*skip records: billing\..*--accept GROUPS_NOT_SELECTED/,
+  )
+})
+
 test('the web UI calls the link not protected, and names the group', { skip }, async () => {
   const browser = await opened.add(UiBrowser.start())
   const { page } = await browser.open(`${standby.rest.origin}/#/links/shop`)

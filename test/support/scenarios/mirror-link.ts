@@ -1,5 +1,6 @@
 // One link of a Lockstep node, driven through REST; used by the mirror and client scenarios.
 import { strictEqual } from 'node:assert/strict'
+import type { Acceptance } from '../../../src/core/vocabulary/losses.ts'
 import { eventually } from '../eventually.ts'
 import type { LockstepNode } from '../lockstep-process.ts'
 
@@ -46,6 +47,7 @@ export interface LinkData {
 /** A row of the answer to a verb (AlterMirrorsData). */
 export interface AlterMirrorRow {
   readonly error_name?: string
+  readonly loss_code?: string | null
   readonly mirror_topic_name: string
   readonly error_code: number | null
   readonly error_message: string | null
@@ -142,8 +144,20 @@ export class MirrorLink {
     await this.#node.rest.call('PUT', `/links/${this.name}/configs:alter`, { data: entriesOf(configs) })
   }
 
-  /** A verb on the named mirrors, or on those that match; a refused topic is a row. */
+  /**
+   * A verb on the named mirrors, or on those that match; a refused topic is a row. Scenarios share their sources, so a
+   * failover gives up the groups that its link does not select. It names that loss only after a refusal, because the
+   * nodes of earlier releases know no `accept`.
+   */
   async tryAlter(action: string, which: Selection, options: object = {}): Promise<AlterMirrorRow[]> {
+    const rows = await this.#send(action, which, options)
+    const code = 'GROUPS_NOT_SELECTED'
+    if (action !== 'failover' || !rows.some(row => row.loss_code === code)) return rows
+    const { accept = [] } = options as Acceptance
+    return await this.#send(action, which, { ...options, accept: [...accept, code] })
+  }
+
+  async #send(action: string, which: Selection, options: object): Promise<AlterMirrorRow[]> {
     const topics = 'pattern' in which ? { mirror_topic_name_pattern: which.pattern } : { mirror_topic_names: which }
     const body = { ...topics, ...options }
     const response = await this.#node.rest.call('POST', `/links/${this.name}/mirrors:${action}`, body)

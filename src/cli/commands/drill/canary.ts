@@ -131,7 +131,9 @@ export class Canary {
     const clone = `${name}.${topic}`
     signal.throwIfAborted()
     const startMs = performance.now()
-    const [row] = await admin.alterMirrors(name, 'failover', [clone], { retryTimeoutMs: RETRY_MS })
+    // No application moves to the clone, and the drill reports such a group for the original link.
+    const options = { retryTimeoutMs: RETRY_MS, accept: ['GROUPS_NOT_SELECTED'] }
+    const [row] = await admin.alterMirrors(name, 'failover', [clone], options)
     if (!row || row.error_code) throw new Error(`The failover was refused: ${row?.error_message}`)
     const [stopped] = await admin.waitForMirrors(name, 'failover', [clone], { timeoutMs, signal, pollIntervalMs: 50 })
     if (!stopped) throw new Error('The clone was deleted during its failover.')

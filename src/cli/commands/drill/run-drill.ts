@@ -7,7 +7,7 @@ import { mapBounded } from '../../../core/async/bounded-work.ts'
 import type { MaybePromise } from '../../../core/async/maybe-promise.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import { messageOf } from '../../../core/errors.ts'
-import { LOSSES_OF_SETS } from '../../../core/vocabulary/losses.ts'
+import { LOSSES_OF_FAILOVER } from '../../../core/vocabulary/losses.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { LinkData } from '../../../rest/schemas/links.ts'
 import type { AlterMirrorsResponse, AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
@@ -189,8 +189,8 @@ const isMoving = (row: AlterRow): boolean =>
   (row.health === 'HEALTHY' && row.partitions.some(({ last_known_lag: lag }) => lag === null))
 
 function dryRunOf({ admin, link, signal }: DrillRequest, { link_error: error }: LinkData): Promise<AlterRow[]> {
-  // `judgeSets` fails a set that would fall back. A refusal would hide the findings of all other topics.
-  const body = { mirror_topic_name_pattern: '.*', accept: LOSSES_OF_SETS }
+  // The drill's own checks fail for these losses. A refusal would hide the findings of all other topics.
+  const body = { mirror_topic_name_pattern: '.*', accept: LOSSES_OF_FAILOVER }
   const request = { query: { validate_only: true, drill: true }, body }
   return readAgainWhile(
     signal,

@@ -4,7 +4,7 @@ import { linkPath, mirrorsPath } from '../../../admin/resource-paths.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import { shellWord } from '../../../core/shell-words.ts'
-import { LOSSES_OF_SETS } from '../../../core/vocabulary/losses.ts'
+import { LOSSES_OF_FAILOVER } from '../../../core/vocabulary/losses.ts'
 import type { NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { GroupSelectionReport } from '../../../rest/schemas/groups.ts'
 import type { AlterMirrorsResponse } from '../../../rest/schemas/mirrors.ts'
@@ -211,8 +211,8 @@ async function unsyncedGroups({ context: { admin }, link: { link_name: link } }:
 
 /** A user who may only describe the link gets no preview, which is no fault of the standby. */
 async function previewFailover({ context, link }: Side): Promise<{ lost: string; refusal?: string }> {
-  // A set without a cut has its own cause.
-  const body = { mirror_topic_name_pattern: '.*', accept: LOSSES_OF_SETS }
+  // A set without a cut and a group that is not selected have their own causes.
+  const body = { mirror_topic_name_pattern: '.*', accept: LOSSES_OF_FAILOVER }
   const request = { query: { validate_only: true }, body, timeoutMs: READ_MS }
   try {
     const { data } = await context.rest.post<AlterMirrorsResponse>(`${mirrorsPath(link.link_name)}:failover`, request)

@@ -15,10 +15,14 @@ import {
 type Context = Pick<OperationContext, 'desired' | 'runtime'>
 
 /** Never rejects. */
-export async function readUnselectedGroups(context: Context, linkId: Uuid): Promise<UnselectedGroups> {
+export async function readUnselectedGroups(
+  context: Context,
+  linkId: Uuid,
+  deadline?: AbortSignal,
+): Promise<UnselectedGroups> {
   try {
     const { runtime, source } = requireRunning(context, linkId)
-    return await findUnselectedGroups({ source, configs: runtime.configs, sides: () => runtime.sides() })
+    return await findUnselectedGroups({ source, configs: runtime.configs, sides: () => runtime.sides() }, deadline)
   } catch (error) {
     return { readers: new Map(), unknown: incomplete(messageOf(error)) }
   }

@@ -25,6 +25,7 @@ import type { StopContext } from '../stop/stop-mirror.ts'
 import { type FailoverPlan, planFailover } from './plan/plan-failover.ts'
 import { setsGuard } from './plan/plan-sets.ts'
 import { cancelCreations, withCreations } from './plan/unfinished-creations.ts'
+import { unselectedGuard } from './plan/unselected-guard.ts'
 import { failoverReport } from './report/failover-report.ts'
 import { storedReport } from './report/stored-report.ts'
 import { withLateChecks } from './run/late-checks.ts'
@@ -52,11 +53,16 @@ export async function failOver(
   const missing = request.together ? topics.find(topic => !context.desired.mirror(linkId, topic)) : undefined
 
   const planned = planFailover(context, link, { ...request, topics })
-  // Without a set, the creations are cancelled while the plan still waits for the source.
-  const hasSets = setsOf(link.configs).length > 0
-  const refuseLoss = hasSets ? await setsGuard(context, linkId, request, (await planned).mirrors) : undefined
+  // The plan is awaited only after the guards.
+  planned.catch(() => {})
+  const guardOfSets = async () => await setsGuard(context, linkId, request, (await planned).mirrors)
+  const [ofGroups, ofSets] = await Promise.all([
+    unselectedGuard(context, linkId, { ...request, topics, hasFinalSync: true }),
+    // Without a set, the creations are cancelled while the plan still waits for the source.
+    setsOf(link.configs).length > 0 ? guardOfSets() : undefined,
+  ])
   // Only the response waits for these two.
-  const creations = missing === undefined && !refuseLoss ? cancelCreations(context, linkId, request) : []
+  const creations = missing === undefined && !ofSets && !ofGroups ? cancelCreations(context, linkId, request) : []
   const compared =
     validateOnly && !isDrill
       ? compareClusters(context, { linkId, topics, timeoutMs: COMPARISON_MS, isFailover: true })
@@ -74,7 +80,7 @@ export async function failOver(
         assertCurrentMetadata(context)
         const own = missing === undefined && plan.mirrors.get(mirrorTopic)
         if (!own) throw context.changes.notFound({ linkId, mirrorTopic: missing ?? mirrorTopic })
-        refuseLoss?.(context.changes.current({ linkId, mirrorTopic }))
+        for (const guard of [ofSets, ofGroups]) guard?.(context.changes.current({ linkId, mirrorTopic }))
         results.set(
           mirrorTopic,
           await work(context, { linkId, mirrorTopic }, { ...request, topics, phases, plan: own }),

@@ -37,6 +37,7 @@ import { finalReports, previewReports } from '../failover/failover.ts'
 import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
 import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
 import { assertNoLossOfSets } from '../failover/plan/plan-sets.ts'
+import { unselectedGuard } from '../failover/plan/unselected-guard.ts'
 import { storedReport } from '../failover/report/stored-report.ts'
 import {
   assertStoppable,
@@ -82,6 +83,13 @@ export async function deleteLink(
     const { mirrors } = await planFailoverOfLink(context, link, { topics: open, previews: new Map() })
     await assertNoLossOfSets(context, link.linkId, mirrors)
   }
+  // This read runs beside the others, so that a source that does not respond is not awaited once more.
+  const topics = link.deletingSinceMs === undefined ? open : []
+  const guard = unselectedGuard(context, link.linkId, { ...options, topics, hasFinalSync: !options.validateOnly })
+  const assertGroupsSelected = async (): Promise<void> => {
+    const refuse = await guard
+    for (const mirror of context.desired.mirrorsOf(link.linkId)) refuse?.(mirror)
+  }
   const kept = context.desired.mirrorsOf(link.linkId).length
   const acls = context.desired.ownedAcls(link.linkId).length
   const warnings = [
@@ -106,6 +114,7 @@ export async function deleteLink(
   if (!keepsRetention(context, link, {}))
     warnings.push(...coded('RETENTION_DELETES', ...(await retentionWarnings(context, link, open))))
   if (options.validateOnly) {
+    await assertGroupsSelected()
     const retried = context.desired
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
@@ -119,6 +128,7 @@ export async function deleteLink(
   if (link.deletingSinceMs === undefined) assertAccepted(options, await returnKeptOffsets(context, link.linkId))
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
+    await assertGroupsSelected()
     await recordIntent(context, link)
   }
   const schemas = context.runtime(link.linkId)?.schemas

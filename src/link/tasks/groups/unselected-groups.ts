@@ -1,7 +1,7 @@
 /**
  * Finds the groups that read mirrored topics at the source, and that the link neither syncs nor excludes. They would
  * have no offsets on this cluster, so `auto.offset.reset` could make them skip records. A promote, a reverse, a
- * cutover, a drill and `status` all ask here.
+ * cutover, a failover, a drill and `status` all ask here.
  */
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
@@ -37,13 +37,13 @@ export const incomplete = (cause: string): string =>
   `Whether unsynced groups read mirrored topics is unknown: ${cause}. Repeat the request when the source can list its groups.`
 
 /** Never rejects. It sends no request if the link's properties decide about every group. */
-export async function findUnselectedGroups(link: SelectingLink): Promise<UnselectedGroups> {
+export async function findUnselectedGroups(link: SelectingLink, deadline?: AbortSignal): Promise<UnselectedGroups> {
   const readers = new Map<string, string[]>()
   try {
     const { source, configs } = link
     if (decidesEveryGroup(configs)) return { readers }
     const [isDecided, sides] = [decidesGroup(configs), link.sides()]
-    const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
+    const signal = deadline ?? AbortSignal.timeout(configs.must('request.timeout.ms'))
     const { groups, problem } = await source.whileResponding(() => source.listGroups(signal))
     // A group that the peer syncs back runs on this cluster, and has its offsets here.
     const open = groups.filter(
