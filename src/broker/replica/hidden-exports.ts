@@ -2,7 +2,7 @@
  * Only a leader has the records beyond a cut, and it must drop them once another replica leads. The source may be lost by
  * then, so the node exports them first, and keeps the file until its own log has the same batches again.
  */
-import { createHash, type Hash } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { Batcher } from '../../core/async/batcher.ts'
 import { type Clock, repeat, type Timer } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
@@ -11,7 +11,7 @@ import type { Uuid } from '../../core/uuid.ts'
 import type { ExportEvidence } from '../../core/vocabulary/evidence.ts'
 import type { ExportedTail, FormerExport, TailExports } from '../../core/vocabulary/tail-export.ts'
 import { type BatchHeader, isControl, isTransactional } from '../../kafka/protocol/batches/batch-header.ts'
-import { scanReads } from '../../kafka/protocol/batches/batch-scan.ts'
+import { readRange } from './read-range.ts'
 import type { Replica } from './replica.ts'
 
 export const exportContents = ['markers', 'plain', 'transactions', 'unknown'] as const
@@ -39,7 +39,6 @@ interface HiddenExportsOptions {
   readonly logger: Logger
 }
 
-const READ_BYTES = 1 << 20
 const CHECK_MS = 5000
 const RETRY_MS = 300_000
 /** An older export stays for good. */
@@ -76,9 +75,10 @@ export class HiddenExports {
       const hash = createHash('sha256')
       let content: HiddenExport['content'] = 'markers'
       const note = (header: BatchHeader): void => {
+        hash.update(digestText(header))
         if (!isControl(header) && content !== 'plain') content = isTransactional(header) ? 'transactions' : 'plain'
       }
-      await files.write(tail, rangeIn(log, tail, hash, note))
+      await files.write(tail, readRange(log, tail, note))
       logger.warn('exported the records beyond the cut', { partition: name, file: files.pathOf(tail) })
       this.#pending.add({ ...tail, content, digest: hash.digest('hex') })
       await this.#list.call()
@@ -123,7 +123,7 @@ export class HiddenExports {
     if (clock.monotonicMs() < (this.#retryMs.get(tail) ?? 0)) return undefined
     const hash = createHash('sha256')
     try {
-      for await (const _ of rangeIn(replica.whole, tail, hash));
+      for await (const _ of readRange(replica.whole, tail, header => hash.update(digestText(header))));
       return hash.digest('hex')
     } catch (error) {
       this.#retryMs.set(tail, clock.monotonicMs() + RETRY_MS)
@@ -133,23 +133,4 @@ export class HiddenExports {
   }
 }
 
-type ExportedRange = Pick<HiddenExport, 'baseOffset' | 'endOffset'>
-
-/** Adds each batch to the hash. */
-async function* rangeIn(
-  log: Replica['whole'],
-  { baseOffset: from, endOffset: to }: ExportedRange,
-  hash: Hash,
-  note: (header: BatchHeader) => void = () => {},
-): AsyncGenerator<Buffer> {
-  const read = async (offset: number): Promise<Buffer> => {
-    const result = await log.read({ offset, maxBytes: READ_BYTES, maxOffset: to, minOneBatch: true })
-    if (result.kind !== 'batches') throw new Error('the log no longer has them')
-    return result.records
-  }
-  for await (const { headers, batches } of scanReads({ from, to, read, emptyRead: 'no-more-batches' })) {
-    for (const { lastOffset, crc } of headers) hash.update(`${lastOffset} ${crc} `)
-    for (const header of headers) note(header)
-    yield batches
-  }
-}
+const digestText = ({ lastOffset, crc }: BatchHeader): string => `${lastOffset} ${crc} `

@@ -27,6 +27,7 @@ import { BrokerClient } from '../../kafka/client/broker-client.ts'
 import type { ReservedProducerIds, WriteStatus } from '../../link/ports/index.ts'
 import { type NodeSettings, numberOf } from '../settings.ts'
 import type { Startup } from '../startup.ts'
+import { exportDirectoryOf, tailExports } from '../tail-exports.ts'
 
 export interface DestinationParts {
   readonly settings: NodeSettings
@@ -47,7 +48,7 @@ export interface DestinationParts {
   /** Undefined until the engine exists. */
   readonly reservedIds: () => ReservedProducerIds | undefined
   /** Looked up when it is needed: the engine is made with the destination. */
-  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch' | 'endEpoch'> &
+  readonly fences: () => Omit<MirrorReclaimOptions, 'bumpEpoch' | 'endEpoch' | 'exports' | 'clock'> &
     Pick<JoinedFenceOptions, 'kindOf'> & { isMirroring(topicId: Uuid): boolean }
 }
 
@@ -87,6 +88,8 @@ export async function openDestination(parts: DestinationParts, startup: Startup)
       writtenByOthers: (...of) => fences().writtenByOthers(...of),
       onMarkersTruncated: (...of) => fences().onMarkersTruncated(...of),
       onRecordsLost: (...of) => fences().onRecordsLost(...of),
+      exports: tailExports(exportDirectoryOf(settings.exportDirectory, settings.dataDirectory)),
+      clock,
       bumpEpoch: (topicId, partition) => epochBump.begin(topicId, partition),
       endEpoch: (topicId, partition) => epochBump.end(topicId, partition),
       truncationRefusal: truncation => tieredTruncationRefusal({ image: image(), client }, truncation),

@@ -3,7 +3,7 @@
  * everything that clients read, are those of a full copy. The tests build on each other.
  */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
-import { readdir, rm, stat, truncate } from 'node:fs/promises'
+import { readdir, readFile, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,6 +19,7 @@ import { assertEqualTopics, waitUntilInSync } from '../../support/scenarios/equa
 import { type JoinedFixture, startJoinedFixture } from '../../support/scenarios/joined-fixture.ts'
 import { dumpLog, tailStartOf } from '../../support/scenarios/logs.ts'
 import { type AlterMirrorRow, MirrorLink } from '../../support/scenarios/mirror-link.ts'
+import { batchesOf } from '../../support/scenarios/peers-fixture.ts'
 import type { TopicSide } from '../../support/scenarios/topic-side.ts'
 import { verifyMirrors } from '../../support/scenarios/verification.ts'
 
@@ -315,6 +316,9 @@ test('brokers that have lost dropped records get them from the source, or a fail
   await link.tryAlter('failover', ['rescued'])
   await link.waitForStatus('rescued', 'STOPPED')
   match(String((await link.history('rescued')).findLast(({ event }) => event === 'failover')?.reason), loss)
+  const { reason = '' } = (await link.history('rescued')).findLast(({ event }) => event === 'lost_replicas') ?? {}
+  const [, exported = ''] = /has exported the records from offset \d+ on to (\S+\.log)/.exec(reason) ?? []
+  strictEqual(batchesOf(await readFile(exported)).at(-1)?.lastOffset, 3 * flushedEnd - 1)
   strictEqual((await here.consume('rescued'))[0]?.start, 0)
   deepStrictEqual(await stateOf(here, 'rescued'), history)
 })

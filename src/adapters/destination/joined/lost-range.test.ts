@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { assertLikeFullCopy, BROKERS, dated, Mirror } from '../../../broker/replica/fakes/tailed-mirror.ts'
 import type { FollowedPartition } from '../../../broker/replica/following/followed-partition.ts'
 import { MirrorWriter } from '../../../broker/replica/mirror-writer.ts'
+import { readRange } from '../../../broker/replica/read-range.ts'
 import { MirrorReclaim } from './mirror-reclaim.ts'
 
 /** The brokers are down, and will come back with these log end offsets. The nodes have about offsets 80 to 99. */
@@ -20,12 +21,21 @@ async function afterPowerFailure(ends: readonly number[], members?: number[]) {
     cluster.delays.delete(id)
   }
   const events: string[] = []
+  const disk = { isFull: false, exported: [] as Buffer[] }
   const stopping = new MirrorReclaim({
     leadershipOf: () => ({ kind: 'mirror', ledEpochs: new Set([0, 1, 2, 3]), isStopping: true }),
     catchUp: async () => {},
     writtenByOthers: async () => {},
     onMarkersTruncated: async () => {},
     onRecordsLost: async (_id, { reason }) => void events.push(reason),
+    exports: {
+      pathOf: ({ baseOffset }) => `exports/${baseOffset}.log`,
+      async write(_tail, batches) {
+        if (disk.isFull) throw new Error('ENOSPC')
+        disk.exported = await Array.fromAsync(batches)
+      },
+    },
+    clock: mirror.clock,
     bumpEpoch: async () => {},
     endEpoch: () => cluster.elect(1002).then(() => void events.push('epoch ended')),
   })
@@ -34,7 +44,7 @@ async function afterPowerFailure(ends: readonly number[], members?: number[]) {
     for (const id of ids) await cluster.start(id)
     await mirror.clock.advance(3000)
   }
-  return { mirror, events, stop, restart }
+  return { mirror, events, stop, restart, disk }
 }
 
 // Release 0.4.0 raised the log start offset to the tail, which deleted the history from the brokers.
@@ -64,6 +74,25 @@ test('without a standby, the log goes back within its leader epoch, and can grow
   await mirror.append(50, dated)
   await assertLikeFullCopy(mirror)
   equal(mirror.replica(2).log.logEndOffset, 110)
+  await mirror.cluster.close()
+})
+
+test('a stop exports the records that only the node has, and removes none while it cannot', async () => {
+  const { mirror, events, stop, restart, disk } = await afterPowerFailure([60, 40], [1001, ...BROKERS])
+  await restart(1, 2)
+  const { log } = mirror.leader
+  const { startOffset } = log.tail
+  const own = Buffer.concat(
+    await mirror.done(Array.fromAsync(readRange(log, { baseOffset: startOffset, endOffset: 100 }))),
+  )
+  ok(own.length > 0)
+  disk.isFull = true
+  await rejects(stop(), /cannot be exported \(ENOSPC\)\. Make lockstep\.export\.directory writable/)
+  deepEqual([events, log.logEndOffset], [[], 100])
+  disk.isFull = false
+  await stop()
+  deepEqual([Buffer.concat(disk.exported), log.logEndOffset], [own, 60])
+  ok(events[0]?.endsWith(`has exported the records from offset ${startOffset} on to exports/${startOffset}.log`))
   await mirror.cluster.close()
 })
 

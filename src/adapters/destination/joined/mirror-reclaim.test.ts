@@ -41,6 +41,8 @@ async function ledAgain(theirs: readonly Buffer[], leadership: ReclaimedLeadersh
       reported.push(`cut: ${reason}`)
     },
     onRecordsLost: async (_id, { reason }) => void reported.push(`lost: ${reason}`),
+    exports: { pathOf: () => '', write: async () => void reported.push('exported') },
+    clock: { nowMs: () => 0 },
     endEpoch: async (_id, index) => void reported.push(`passed on ${index}`),
     bumpEpoch: async (_id, index) => void reported.push(`forked ${index}`),
   })

@@ -6,9 +6,19 @@
 import type { MirrorWriter } from '../../../broker/replica/mirror-writer.ts'
 import type { Partition } from '../../../broker/replica/partition.ts'
 import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
+import { readRange } from '../../../broker/replica/read-range.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import type { Pending } from '../../../core/async/maybe-promise.ts'
+import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { evidenceToSkip, evidenceToTruncate, keepsHistory, stopLossText } from '../../../core/vocabulary/lost-range.ts'
+import {
+  evidenceToSkip,
+  evidenceToTruncate,
+  keepsHistory,
+  type LostRange,
+  stopLossText,
+} from '../../../core/vocabulary/lost-range.ts'
+import type { TailExports } from '../../../core/vocabulary/tail-export.ts'
 import { ErrorCode } from '../../../kafka/protocol/errors.ts'
 import { type ForeignTail, foreignTail } from './foreign-tail.ts'
 import type { Truncation } from './tiered-truncation.ts'
@@ -37,6 +47,8 @@ export interface MirrorReclaimOptions {
   ) => Promise<void>
   /** Records durably what a stop gives up, because no replica has some of the mirror's records any more. */
   readonly onRecordsLost: (topicId: Uuid, of: { readonly partition: number; readonly reason: string }) => Promise<void>
+  readonly exports: TailExports
+  readonly clock: Pick<Clock, 'nowMs'>
   /** Resolves when this node leads the partition in a later epoch. */
   readonly bumpEpoch: (topicId: Uuid, partition: number) => Promise<void>
   /** Ends this node's leader epoch without a Kafka broker. Any node may lead the next one. */
@@ -94,10 +106,25 @@ export class MirrorReclaim {
       throw new PartitionUnavailable(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${name} goes back in its next leader epoch`)
     }
     if (!isStopping) return
-    await this.#options.onRecordsLost(topicId, { partition: index, reason: stopLossText(lostRange, log) })
+    const exported = truncates ? await this.#exportTail(partition, lostRange) : ''
+    await this.#options.onRecordsLost(topicId, { partition: index, reason: stopLossText(lostRange, log) + exported })
     if (truncates) await mirror.truncate(lostRange.from, evidenceToTruncate(lostRange))
     else await mirror.raiseLogStart(lostRange.to, evidenceToSkip(lostRange))
     await partition.tails?.awaitBrokers(partition, lostRange)
+  }
+
+  /** The source may be lost, so the node can have the only copy of its records. Resolves to a sentence on the export. */
+  async #exportTail({ topic, index, log }: Partition, { to: baseOffset }: LostRange): Promise<string> {
+    const { exports, clock } = this.#options
+    if (log.logEndOffset <= baseOffset) return ''
+    const tail = { topic, partition: index, baseOffset, endOffset: log.logEndOffset, timeMs: clock.nowMs() }
+    await exports.write(tail, readRange(log, tail)).catch(error => {
+      throw new Error(
+        `the records that only the leading node has cannot be exported (${messageOf(error)}). ` +
+          'Make lockstep.export.directory writable on that node',
+      )
+    })
+    return `. The leading node has exported the records from offset ${baseOffset} on to ${exports.pathOf(tail)}`
   }
 
   /** A mirror that is stopping keeps foreign records. */

@@ -44,6 +44,8 @@ export class Mirror {
       writtenByOthers: unexpected,
       onMarkersTruncated: unexpected,
       onRecordsLost: unexpected,
+      exports: { pathOf: () => '', write: () => unexpected(undefined, { reason: 'an export' }) },
+      clock: { nowMs: () => 0 },
       bumpEpoch: () => this.#beginEpoch(),
       endEpoch: () => this.#beginEpoch(),
     })
