@@ -70,7 +70,8 @@ before(async () => {
   nodes = chaosNodes.map(({ process }) => process)
   const [first] = nodes
   ok(first)
-  link = await fixture.link(first, quick)
+  // The load's groups stay at the source.
+  link = await fixture.link(first, { ...quick, 'consumer.offset.sync.enable': 'false' })
 })
 after(async () => {
   await readers?.close()

@@ -236,6 +236,13 @@ export function isPastMarkers(seen: Observation): boolean {
   )
 }
 
+/** A stop keeps a limit at -1 for a group's unread records, and says that the source's value returns afterwards. */
+function isHeld({ source, mirror, events }: Observation, key: string): boolean {
+  const promise = new RegExp(`caught up, and then gets (\\S+ and )?${RegExp.escape(`${key}=${source.configs[key]}`)} `)
+  const hasEnded = events.some(({ event }) => event === 'retentionHoldEnded')
+  return mirror.configs[key] === '-1' && !hasEnded && events.some(({ reason }) => promise.test(reason))
+}
+
 export function* syncDifferences(seen: Observation): Generator<string> {
   const { source, mirror, run, isStopped } = seen
   const keys = ['cleanup.policy', 'delete.retention.ms', 'message.timestamp.type']
@@ -243,7 +250,7 @@ export function* syncDifferences(seen: Observation): Generator<string> {
   if (isStopped)
     keys.push('max.message.bytes', ...(run.history.retention === 'synced' ? ['retention.ms', 'retention.bytes'] : []))
   for (const key of keys)
-    if (source.configs[key] !== mirror.configs[key])
+    if (source.configs[key] !== mirror.configs[key] && !isHeld(seen, key))
       yield `${key} is ${source.configs[key]} at the source and ${mirror.configs[key]} at the mirror`
   const { start } = mirror.uncommitted
   const isClamped = source.group && mirror.group && source.group.offset < start && mirror.group.offset <= start
