@@ -222,7 +222,10 @@ async function resumesAfterForeignWrite(): Promise<void> {
 
   // Without the remedy, the mirror does not continue.
   await linkOf('west').tryAlter('resume', [mirror])
-  match(JSON.stringify(await linkOf('west').waitForStatus(mirror, 'FAILED')), /kafka-delete-records/)
+  match(
+    JSON.stringify(await linkOf('west').waitForStatus(mirror, 'FAILED')),
+    /truncate-and-restore TOPIC --link LINK --recopy/,
+  )
   deepStrictEqual(await rangesOf(here, mirror), [[0, 13]])
 
   await here.deleteRecords(mirror, { 0: -1 })
