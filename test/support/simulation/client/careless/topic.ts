@@ -224,8 +224,9 @@ export class Topic {
   /** A failover gives up a group that the link does not select only if the source could not show that group. */
   #excuseUnselectedGroups(): void {
     const { sites, outages, faults } = this.#world
-    for (const { site } of this.#named('stranded')) {
-      const copy = this.at(site)
+    // `lockstep failover` finds the standby from the context of either cluster.
+    for (const copy of this.#named('stranded').length > 0 ? this.copies : []) {
+      const { site } = copy
       const isSilent = outages.affects(site.peer) || sites.elapsedMs <= faults.endMs || !this.at(site.peer).topicId
       const groups = this.#unselected.get(copy) ?? []
       if (this.#mirrors.has(copy) && groups.length > 0 && (isSilent || this.#converting.has(copy)))
