@@ -45,3 +45,5 @@ export const tasksWhere = (matches: (row: TaskRow) => unknown): TaskName[] =>
   (Object.keys(rows) as TaskName[]).filter(name => matches(taskRows[name]))
 
 export const listedTasks: readonly TaskName[] = tasksWhere(row => !row.isHidden)
+
+export const GROUP_SYNCS: readonly TaskName[] = ['ConsumerOffsetSync', 'ShareGroupOffsetSync']

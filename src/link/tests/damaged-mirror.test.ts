@@ -108,6 +108,9 @@ test('a group that reads only the mirror keeps its offsets, although both sides 
   await fixture.pass(35_000, 5000)
   const exported = exportOf(await restore(fixture, { recopy: true, awaitExport: true }))
   equal((await restore(fixture, { recopy: true, exported }))?.errorMessage, null)
+  // The periodic sync is 25 seconds away. Until then, a consumer of the synced group would skip to the end.
+  await fixture.pass(1000)
+  ok(east.cluster.groups.get('billing')?.offsets.has('orders/0'))
   await fixture.pass(70_000, 5000)
   deepEqual(
     ['audit', 'billing'].map(group => east.cluster.groups.get(group)?.offsets.get('orders/0')?.offset),

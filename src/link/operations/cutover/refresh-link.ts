@@ -3,12 +3,11 @@
 import type { Clock } from '../../../core/async/clock.ts'
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { GroupOffsetView, MirrorView } from '../../api/engine-api.ts'
-import { listedTasks, type TaskName } from '../../api/task-rows.ts'
+import { GROUP_SYNCS, listedTasks } from '../../api/task-rows.ts'
 import type { LinkRuntime } from '../../runtime/link-runtime.ts'
 import { UNSYNCABLE } from './readiness.ts'
 
 const TIMEOUT_MS = 5000
-const GROUP_SYNCS: readonly TaskName[] = ['ConsumerOffsetSync', 'ShareGroupOffsetSync']
 /** After their cause has ended, these health reasons stay until the next fetch, which may wait for a backoff. */
 const UNTIL_NEXT_FETCH = new Set(['LAG_UNKNOWN', 'SOURCE_UNAVAILABLE', 'PARTITION_BLOCKED'])
 /** A leader that has just begun to fetch needs this long to catch up, to get its next cut, and to report both. */

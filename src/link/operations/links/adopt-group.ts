@@ -1,5 +1,7 @@
 /** Adopts a group: the operator allows a link to overwrite offsets and configs that the link did not write. */
+
 import { linkError } from '../../api/errors.ts'
+import { GROUP_SYNCS } from '../../api/task-rows.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import { groupOffsetsStateRecord } from '../../state/records/record-codec.ts'
@@ -45,7 +47,7 @@ export async function adoptGroup(context: Context, linkName: string, group: stri
     ])
     runtime?.groupStates.configs.adopt(group)
     context.logger.info('adopted a group', { group, offsets: present.length })
-    for (const name of ['ConsumerOffsetSync', 'ShareGroupOffsetSync'] as const) runtime?.task(name)?.start()
+    for (const name of GROUP_SYNCS) runtime?.task(name)?.start()
     return present.length
   })
 }

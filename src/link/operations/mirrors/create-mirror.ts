@@ -8,6 +8,7 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
+import { GROUP_SYNCS } from '../../api/task-rows.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import { isSelected } from '../../config/name-filters.ts'
 import { progressTopicHint } from '../../config/recovery-configs.ts'
@@ -170,6 +171,8 @@ export async function finishMirrorCreation(
     operatorAcls,
     fence: fence === 'forwarding' && mayBeOurs() ? 'changing' : fence,
   })
+  // The synced groups have lost their offsets with the old topic. One that started here now would skip the copy.
+  for (const name of creation.replaces ? GROUP_SYNCS : []) context.runtime(link.linkId)?.task(name)?.start()
 }
 
 /** Moved producers may be waiting for the topic, and would not retry the error of the standard fence. */
