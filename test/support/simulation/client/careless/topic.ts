@@ -136,6 +136,9 @@ export class Topic {
     const [east, west] = await this.#held()
     const [own, peer] = copy === this.copies[0] ? [east, west] : [west, east]
     this.#world.sites.note(`${copy} is deleted`)
+    // The applications can stay at a primary that a request has given up, and its new records are then in an export.
+    if (copy === this.home && this.#named('stranded').length > 0)
+      for (const text of own.difference(peer)) this.#waivers.unread.add(text)
     if (!this.#named('deletion').some(({ site }) => site === copy.site)) return
     this.deletedAt.add(copy.site)
     // The records of an open transaction can still be acknowledged.
