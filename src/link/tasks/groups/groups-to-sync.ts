@@ -170,7 +170,10 @@ export async function logsOf(
       try {
         const states = await Promise.all(
           present.map(async partition => {
-            return [partition, (await open(topic.topicId, partition)).state()] as const
+            const state = (await open(topic.topicId, partition)).state()
+            // An offset below the start of a new copy would soon be out of range, and its consumer would skip to the end.
+            const logStartOffset = Math.max(state.logStartOffset, topic.startOffsets?.[partition] ?? 0)
+            return [partition, { ...state, logStartOffset }] as const
           }),
         )
         logs.set(topic.topic, new Map(states))

@@ -23,6 +23,8 @@ export interface SyncedTopic {
   readonly topic: string
   readonly topicId: Uuid
   readonly partitions: number
+  /** Where a mirror's logs begin once they are filled or fetched. Index = partition. */
+  readonly startOffsets?: readonly number[]
 }
 
 /** The topics of one round, with checks that they are still synced when their offsets are written. */
@@ -51,7 +53,7 @@ export function localMirrors(
   return {
     topicType: 'LOCAL_MIRROR',
     topics: mirrors.map(({ sourceTopic, mirrorTopic, topicId, startOffsets }) => {
-      return { remoteTopic: sourceTopic, topic: mirrorTopic, topicId, partitions: startOffsets.length }
+      return { remoteTopic: sourceTopic, topic: mirrorTopic, topicId, partitions: startOffsets.length, startOffsets }
     }),
     isSynced: (topic, partition) => {
       const record = desired.mirror(linkId, topic)
