@@ -173,7 +173,7 @@ export async function compareClusters(
         readAndCompareGroups(context, compared).catch(error => [notCompared('source', 'The groups', error)]),
         // A promote and a reverse are refused for these groups instead.
         isStandby || isFailover
-          ? readUnselectedGroups(context, linkId).then(found =>
+          ? readUnselectedGroups(context, linkId, mirrors).then(found =>
               lossFindings('WARNING', unselectedLosses(found, mirrors)),
             )
           : [],

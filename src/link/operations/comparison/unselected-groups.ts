@@ -5,6 +5,7 @@ import { finding } from '../../../core/vocabulary/findings.ts'
 import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { type OperationContext, requireLink, requireRunning } from '../../runtime/operation-context.ts'
+import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import {
   findUnselectedGroups,
   incomplete,
@@ -18,11 +19,16 @@ type Context = Pick<OperationContext, 'desired' | 'runtime'>
 export async function readUnselectedGroups(
   context: Context,
   linkId: Uuid,
+  moving: readonly MirrorRecord[],
   deadline?: AbortSignal,
 ): Promise<UnselectedGroups> {
   try {
     const { runtime, source } = requireRunning(context, linkId)
-    return await findUnselectedGroups({ source, configs: runtime.configs, sides: () => runtime.sides() }, deadline)
+    return await findUnselectedGroups(
+      { source, configs: runtime.configs, sides: () => runtime.sides() },
+      moving,
+      deadline,
+    )
   } catch (error) {
     return { readers: new Map(), unknown: incomplete(messageOf(error)) }
   }
@@ -31,8 +37,8 @@ export async function readUnselectedGroups(
 export const lossFindings = (status: Finding['status'], losses: readonly Warning[]): Finding[] =>
   losses.map(({ code, message }) => ({ ...finding(status, 'groups', message), code }))
 
-/** For all running mirrors of a link. Throws LINK_NOT_FOUND. */
+/** For all running mirrors of a link. Clients poll it, so it confirms nothing by partition. Throws LINK_NOT_FOUND. */
 export async function checkGroupSelection(context: Context, link: string): Promise<Warning[]> {
   const { linkId } = requireLink(context, link)
-  return unselectedLosses(await readUnselectedGroups(context, linkId), context.desired.mirrorsOf(linkId))
+  return unselectedLosses(await readUnselectedGroups(context, linkId, []), context.desired.mirrorsOf(linkId))
 }

@@ -323,7 +323,7 @@ function checkPendingCommits(preview: readonly AlterMirrorRow[]): Finding[] {
 
 /** A topic that the cutover mirrors first is checked once it has its mirror. */
 async function checkUnselectedGroups({ comparison, linkId, mirrors }: CheckedLink): Promise<Finding[]> {
-  const losses = unselectedLosses(await readUnselectedGroups(comparison, linkId), mirrors)
+  const losses = unselectedLosses(await readUnselectedGroups(comparison, linkId, mirrors), mirrors)
   const refusals = losses.map(({ code, message }) => ({ code, message: `${message} ${howToAccept(code)}` }))
   return lossFindings('FAILED', refusals)
 }

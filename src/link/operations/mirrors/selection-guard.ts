@@ -1,8 +1,10 @@
 /** Refuses a promote or reverse that would leave a group of the source without offsets, unless the request accepts that. */
+
 import type { Uuid } from '../../../core/uuid.ts'
 import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import { type UnselectedGroups, unselectedLosses } from '../../tasks/groups/unselected-groups.ts'
 import { readUnselectedGroups } from '../comparison/unselected-groups.ts'
 
@@ -23,7 +25,7 @@ export function selectionGuard(
       .flatMap(topic => context.desired.mirror(linkId, topic) ?? [])
       .filter(({ state }) => state !== 'PENDING_STOPPED' && state !== 'PENDING_SYNCHRONIZE')
     if (request.isOfCutover || mirrors.length === 0) return
-    found ??= readUnselectedGroups(context, linkId)
+    found ??= readUnselectedGroups(context, linkId, context.desired.mirrorsOf(linkId).filter(hasRemotePrimary))
     assertAccepted(request, unselectedLosses(await found, mirrors))
   }
   return unit => verdicts.getOrInsertComputed(unit, judge)

@@ -21,7 +21,7 @@ export async function selectionErrors(
   link: SelectingLink,
   units: readonly (readonly MirrorRecord[])[],
 ): Promise<TaskError[][]> {
-  const found = await findUnselectedGroups(link)
+  const found = await findUnselectedGroups(link, units.flat())
   return units.map(unit =>
     unselectedLosses(found, unit).flatMap(({ code, message }) => {
       const unaccepted = unit.filter(({ acceptedLosses }) => !accepts({ accept: acceptedLosses }, code))

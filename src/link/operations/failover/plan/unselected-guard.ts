@@ -40,7 +40,7 @@ export async function unselectedGuard(
   const isLost = health?.state === 'FAILED' || health?.state === 'UNAVAILABLE'
   if (isLost && !(request.hasFinalSync && configs.must('consumer.offset.sync.enable'))) return undefined
   const found = await withDeadline(clock, sourceTimeoutMs(configs, request), signal =>
-    readUnselectedGroups(context, linkId, signal),
+    readUnselectedGroups(context, linkId, mirrors, signal),
   ).catch(() => undefined)
   const loss = found && unselectedLosses(found, mirrors).find(({ code }) => code === 'GROUPS_NOT_SELECTED')
   if (!loss) return undefined
