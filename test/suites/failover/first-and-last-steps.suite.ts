@@ -98,7 +98,8 @@ async function runMirrorMaker(
   await there.createTopic(sourceTopic, { partitions: PARTITIONS.length, configs: { 'retention.ms': '864000000' } })
   await append(migration, HISTORY)
   await there.deleteRecords(sourceTopic, Object.fromEntries(HISTORY.map((count, index) => [index, count / 2])))
-  const defaults = { 'replication.factor': undefined }
+  // The import writes a factor only if the file sets one. Otherwise a mirror gets the one replica of its source.
+  const defaults = { 'replication.factor': '2' }
   const mirrorMaker = await migration.startMirrorMaker(`${sourceTopic}.*`, { ...defaults, ...properties })
   // With auto.offset.reset=latest, only a new record shows that MirrorMaker has begun to read a partition.
   await eventually(async () => {
