@@ -30,8 +30,11 @@ export class Group {
     return this.#known.has(place)
   }
 
-  /** Reads the committed records of a partition, apart from the last `left`. Resolves to a description of a reset. */
-  async poll(copy: Copy, partition: number, left: number): Promise<string | undefined> {
+  /**
+   * Reads the committed records of a partition, apart from the last `left`. Resolves to a description of a reset.
+   * Without `mayStall`, it leaves no record twice, because retention would overtake it even without Lockstep.
+   */
+  async poll(copy: Copy, partition: number, left: number, mayStall: boolean): Promise<string | undefined> {
     const { start, end, records, open } = await copy.contents(partition)
     const stable = Math.min(end, ...open)
     const committed = await this.#committed(copy, partition)
@@ -40,7 +43,7 @@ export class Group {
     // A share partition moves up to the log start offset.
     const reset = this.kind.isShare && committed >= 0 && committed < start ? start : stable
     const from = isReset ? reset : committed
-    const to = Math.max(from, stable - left)
+    const to = Math.max(from, mayStall || stable - left > from ? stable - left : stable)
     for (const [offset, text] of records) if (offset >= from && offset < to) this.processed.add(text)
     if (to !== committed) await this.commit(copy, partition, to)
     if (!isReset) return undefined

@@ -315,7 +315,7 @@ export class Topic {
       if (!isDue || !copy.topicId || !outages.servesGroups(copy.site)) continue
       group.polledMs = sites.elapsedMs
       for (const partition of this.partitions) {
-        const reset = await group.poll(copy, partition, sites.pick([0, 0, 3]))
+        const reset = await group.poll(copy, partition, sites.pick([0, 0, 3]), !sites.plan.is('shortRetention'))
         if (reset) sites.note(reset)
       }
     }
