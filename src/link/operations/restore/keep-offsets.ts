@@ -1,4 +1,4 @@
-/** Finds the group offsets that Kafka deletes with a recopied topic, and that the link would not sync again. */
+/** Finds the group offsets that Kafka deletes with a recopied topic. */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { retryUntil } from '../../../core/async/time-limit.ts'
@@ -30,16 +30,15 @@ interface LocalGroup {
 
 interface LocalGroups {
   readonly groups: readonly LocalGroup[]
-  /** Why groups may be missing. */
-  readonly problems: readonly string[]
+  /** Why groups may be missing. A problem of the listing has no group. */
+  readonly problems: readonly { readonly group?: string; readonly message: string }[]
+  /** True if the peer has synced the group's offsets, and this link syncs them back. */
+  isSyncedAgain(group: string): boolean
 }
-
-/** The peer has synced no offsets of a topic that was a mirror here, so all groups can then have their only ones here. */
-type Scope = 'all' | 'not-at-peer'
 
 export interface KeepingRequest extends Acceptance {
   /** The result of `groupReader`. */
-  readonly localGroups: (scope: Scope) => Promise<LocalGroups>
+  readonly localGroups: () => Promise<LocalGroups>
 }
 
 /** The coordinators of a cluster that has just returned are still loading. */
@@ -47,11 +46,11 @@ const RETRY_DEADLINE_MS = 10_000
 
 /** Reads the groups once for all topics of a request, and only if one of them needs a new copy. */
 export function groupReader(context: Context, linkId: Uuid): KeepingRequest['localGroups'] {
-  const reads: Partial<Record<Scope, Promise<LocalGroups>>> = {}
-  return scope => (reads[scope] ??= readGroups(context, linkId, scope))
+  let read: Promise<LocalGroups> | undefined
+  return () => (read ??= readGroups(context, linkId))
 }
 
-async function readGroups(context: Context, linkId: Uuid, scope: Scope): Promise<LocalGroups> {
+async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> {
   const { destination, clock } = context
   const { runtime } = requireRunning(context, linkId)
   const [configs, sides] = [runtime.configs, runtime.sides()]
@@ -60,23 +59,24 @@ async function readGroups(context: Context, linkId: Uuid, scope: Scope): Promise
   const isSyncedAgain = (group: string): boolean => isSynced(group) && isSyncedByPeer(sides, group, 'LOCAL_MIRROR')
   const deadline = { clock, untilMs: clock.monotonicMs() + RETRY_DEADLINE_MS }
   const groups: LocalGroup[] = []
-  const problems: string[] = []
-  const note = (error: unknown): undefined => void problems.push(messageOf(error))
+  const problems: LocalGroups['problems'][number][] = []
+  const note = (error: unknown): undefined => void problems.push({ message: messageOf(error) })
   const read = async (kind: GroupKind, group: string): Promise<void> => {
     const found = await kind.here(destination, group)
     if (found.kind === 'offsets')
       groups.push({ group, isShare: kind === shareGroupKind, hasMembers: found.hasMembers, offsets: found.offsets })
-    else if (found.isDenied) problems.push(found.message)
+    else if (found.isDenied) problems.push({ group, message: found.message })
     else throw new Error(`group "${group}": ${found.message}`)
   }
   for (const kind of groupKinds) {
     const all = (await retryUntil(deadline, () => kind.allHere(destination)).catch(note)) ?? []
-    await inWaves(
-      all.filter(group => scope === 'all' || !isSyncedAgain(group)),
-      group => retryUntil(deadline, () => read(kind, group)).catch(note),
+    await inWaves(all, group =>
+      retryUntil(deadline, () => read(kind, group)).catch(
+        error => void problems.push({ group, message: messageOf(error) }),
+      ),
     )
   }
-  return { groups, problems }
+  return { groups, problems, isSyncedAgain }
 }
 
 /** Changes nothing. Throws UnacceptedLoss unless all offsets can be kept, or the request has named their loss. */
@@ -87,7 +87,10 @@ export async function planKeptOffsets(
   request: KeepingRequest,
 ): Promise<KeptOffsetsRecord[]> {
   const isMirror = isDamaged(desired.mirror(linkId, topic))
-  const { groups, problems } = await request.localGroups(isMirror ? 'all' : 'not-at-peer')
+  const { groups, problems, isSyncedAgain } = await request.localGroups()
+  // The kept offsets of any other group only last until the next sync. The peer has synced none of a mirror's.
+  const isOnlyHere = ({ group }: { readonly group?: string }): boolean =>
+    isMirror || group === undefined || !isSyncedAgain(group)
   const ids = {
     linkId,
     topic,
@@ -108,12 +111,18 @@ export async function planKeptOffsets(
     const missing = await destination.missingPermissions?.({ topics: [], groupIds: [group] }).catch(() => [])
     return missing ?? []
   })
-  const causes = [...problems, ...denials.flat()].sort()
+  const causes = [
+    ...problems.filter(isOnlyHere).map(({ message }) => message),
+    ...found.flatMap((local, index) => (isOnlyHere(local) ? (denials[index] ?? []) : [])),
+  ].sort()
   const loss =
     causes.length > 0 &&
     `Kafka deletes the offsets of all groups with topic '${topic}', and the nodes cannot keep those of some groups: ` +
       `${listed(causes, 3)}. Remove that cause, unless these groups do not read the topic.`
-  const running = found.flatMap(({ group, hasMembers }) => (hasMembers ? group : [])).sort()
+  const running = found
+    .filter(isOnlyHere)
+    .flatMap(({ group, hasMembers }) => (hasMembers ? group : []))
+    .sort()
   // A member keeps its position, or resets it once the new log ends below it. Either can lie beyond unread records.
   const skip =
     running.length > 0 &&

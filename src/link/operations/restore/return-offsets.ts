@@ -5,20 +5,22 @@
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { syncedGroups } from '../../config/topic-rules.ts'
 import type { GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { KeptOffset, KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
 import { isBecomingMirror, isStopping } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { tombstone } from '../../state/records/record-codec.ts'
+import { groupOffsetsStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { keptOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
+import { recordOf } from '../../tasks/groups/plan-group.ts'
 
 type Context = Pick<
   OperationContext,
-  'desired' | 'journal' | 'operations' | 'destination' | 'admin' | 'clock' | 'logger'
+  'desired' | 'journal' | 'operations' | 'destination' | 'admin' | 'clock' | 'logger' | 'linkChanges' | 'runtime'
 >
 
 export const KEPT_OFFSETS_POLL_MS = 1000
@@ -45,7 +47,10 @@ async function returnToGroups(context: Context, { linkId, mirrorTopic }: MirrorI
       return destination.topicById(kept.topicId) !== undefined
     if (mirror.sourceTopicId !== kept.sourceTopicId || !destination.topicById(mirror.topicId)) return true
     ends ??= mirroredEnds(context, mirror)
-    return await returnToGroup(context, kept, { mirror, ends: await ends })
+    const subject = { mirror, ends: await ends }
+    // The sync changes the same offsets, and the same record.
+    const turns = context.runtime(linkId)?.groupStates.turns
+    return (await turns?.run(kept.group, () => returnToGroup(context, kept, subject))) ?? false
   }
   await inWaves(
     desired.keptOffsets(linkId).filter(({ topic }) => topic === mirrorTopic),
@@ -68,7 +73,13 @@ async function returnToGroup(
   kept: KeptOffsetsRecord,
   { mirror, ends }: { readonly mirror: MirrorRecord; readonly ends: readonly number[] },
 ): Promise<boolean> {
-  const { topic } = kept
+  const { linkId, topic, group } = kept
+  const { desired, linkChanges } = context
+  const written = desired.groupOffsets(linkId, group)
+  const isOfSync = (partition: number): boolean =>
+    written.some(
+      own => own.topic === topic && own.partition === partition && own.source && own.offset === present.get(partition),
+    )
   const isStopped = mirror.state === 'STOPPED'
   const present = await presentOffsets(context, kept)
   const writes: GroupOffset[] = []
@@ -77,6 +88,7 @@ async function returnToGroup(
     const { partition } = one
     const [start, end] = [mirror.startOffsets[partition], ends[partition]]
     if (start === undefined || end === undefined || isClients(present.get(partition), one, start)) continue
+    if (isOfSync(partition)) continue
     const isReached = isStopped || one.offset <= end
     const offset = isReached ? Math.max(start, Math.min(one.offset, end)) : start
     isCopied &&= isReached
@@ -84,6 +96,14 @@ async function returnToGroup(
       writes.push({ topic, partition, offset, metadata: offset === one.committedOffset ? one.metadata : '' })
   }
   if (writes.length === 0) return isCopied && context.clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
+  const configs = context.runtime(linkId)?.configs
+  if (!isStopped && configs?.must('consumer.offset.sync.enable') && syncedGroups(configs)(group)) {
+    // The sync would take any other commit for a client's, and never replace it.
+    const here = [...present].map(([partition, offset]) => ({ topic, partition, offset, metadata: '' }))
+    await linkChanges.append(linkId, [
+      groupOffsetsStateRecord({ linkId, group, written: recordOf(writes, { here, written }) }),
+    ])
+  }
   const outcome = await commit(context, kept, writes)
   // In a writable topic, the members of a group keep their own position.
   return outcome === 'other-type' || (outcome === 'in-use' && isStopped)
