@@ -124,9 +124,15 @@ test('a start offset is no difference, but a group below it is', async t => {
   )
   for (const validateOnly of [true, false])
     match(
-      textsOf((await act('promote', validateOnly))?.warnings).join(),
-      /billing: The group would skip offsets 3 to 19/,
+      (await act('promote', validateOnly))?.errorMessage ?? '',
+      /"billing" is behind. The group would skip offsets 3 to 19.*GROUP_SKIPS_RECORDS/,
     )
+  equal(fixture.engine.describeMirror('west', 'orders').status, 'ACTIVE')
+
+  const accept = ['GROUP_SKIPS_RECORDS'] as const
+  const [accepted] = await fixture.engine.alterMirrors('west', 'promote', { selection, validateOnly: false, accept })
+  equal(accepted?.errorMessage, null)
+  match(textsOf(accepted?.warnings).join(), /billing: The group would skip offsets 3 to 19/)
 })
 
 test("a mirror's own retention explains only the records that have expired", async t => {

@@ -232,7 +232,11 @@ export class Wave {
       let left = topics
       await eventually(
         async () => {
-          const all = await link.tryAlter(action, left, action === 'promote' ? { accept: ['SOURCE_WRITES'] } : {})
+          const all = await link.tryAlter(
+            action,
+            left,
+            action === 'promote' ? { accept: ['SOURCE_WRITES', 'GROUP_SKIPS_RECORDS'] } : {},
+          )
           accepted.push(...all.filter(row => !row.error_code))
           const rows = all.filter(row => row.error_code && !/FAILED|already/.test(row.error_message ?? ''))
           left = rows.map(row => row.mirror_topic_name)

@@ -1,11 +1,11 @@
-/** Refuses a promote or reverse that would leave a group of the source without offsets, unless the request accepts that. */
+/** Refuses a promote or reverse that would make a group of the source skip records, unless the request accepts that. */
 
 import type { Uuid } from '../../../core/uuid.ts'
-import type { Acceptance } from '../../../core/vocabulary/losses.ts'
+import { type Acceptance, accepts } from '../../../core/vocabulary/losses.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
-import type { OperationContext } from '../../runtime/operation-context.ts'
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import { type UnselectedGroups, unselectedLosses } from '../../tasks/groups/unselected-groups.ts'
+import { type ComparisonContext, skipFinder } from '../comparison/compare-clusters.ts'
 import { readUnselectedGroups } from '../comparison/unselected-groups.ts'
 
 /** `unit` has the topics that must be refused together. Rejects with UnacceptedLoss. */
@@ -13,11 +13,12 @@ export type SelectionGuard = (unit: readonly string[]) => Promise<void>
 
 /** The groups are read once for the request, on first use. A cutover has them checked by its readiness report. */
 export function selectionGuard(
-  context: Pick<OperationContext, 'desired' | 'runtime'>,
+  context: ComparisonContext,
   linkId: Uuid,
   request: Acceptance & { readonly isOfCutover?: boolean },
 ): SelectionGuard {
   let found: Promise<UnselectedGroups> | undefined
+  const skipsOf = skipFinder(context, linkId, context.desired.mirrorsOf(linkId))
   const verdicts = new WeakMap<readonly string[], Promise<void>>()
   const judge = async (unit: readonly string[]): Promise<void> => {
     // The request that began an action has passed this guard, and the Promotion task checks again before it decides.
@@ -27,6 +28,7 @@ export function selectionGuard(
     if (request.isOfCutover || mirrors.length === 0) return
     found ??= readUnselectedGroups(context, linkId, context.desired.mirrorsOf(linkId).filter(hasRemotePrimary))
     assertAccepted(request, unselectedLosses(await found, mirrors))
+    if (!accepts(request, 'GROUP_SKIPS_RECORDS')) assertAccepted(request, await skipsOf(mirrors))
   }
   return unit => verdicts.getOrInsertComputed(unit, judge)
 }

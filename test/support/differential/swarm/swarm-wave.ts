@@ -339,7 +339,7 @@ export class SwarmWave {
           left.map(({ history }) => history.mirror),
           {
             ...(this.#hasFillerTombstones && action === 'failover' && { accept_fillers: true }),
-            ...(action === 'promote' && { accept: ['SOURCE_WRITES'] }),
+            ...(action === 'promote' && { accept: ['SOURCE_WRITES', 'GROUP_SKIPS_RECORDS'] }),
           },
         )
         const errorOf = ({ history }: MirrorRun) =>
