@@ -1,5 +1,6 @@
 /** Errors that the REST layer itself raises, and the one place where any error becomes an answer. */
 import { type ErrorTable, errorFactory, OperationalError } from '../core/errors.ts'
+import { UnacceptedLoss } from '../link/api/unaccepted-loss.ts'
 import type { Need } from './ports.ts'
 
 export const restErrors = {
@@ -207,7 +208,12 @@ export const restError = errorFactory(restErrors)
 
 export interface ErrorResponse {
   readonly status: number
-  readonly body: { readonly error_code: number; readonly message: string; readonly hint?: string }
+  readonly body: {
+    readonly error_code: number
+    readonly message: string
+    readonly hint?: string
+    readonly loss_code?: string
+  }
   readonly retryAfterSeconds: number | undefined
 }
 
@@ -222,7 +228,12 @@ export function errorResponse(error: unknown): ErrorResponse {
     const { status, restCode } = error.row
     return {
       status,
-      body: { error_code: restCode, message: error.message, ...(error.hint === undefined ? {} : { hint: error.hint }) },
+      body: {
+        error_code: restCode,
+        message: error.message,
+        ...(error.hint === undefined ? {} : { hint: error.hint }),
+        ...(error instanceof UnacceptedLoss && { loss_code: error.loss.code }),
+      },
       retryAfterSeconds: status === 503 || status === 429 ? 1 : undefined,
     }
   }

@@ -1,6 +1,6 @@
 /** Rows of the commands that manage links as code. */
 import type { CommandRow } from '../command-row.ts'
-import { maybeLink } from './options.ts'
+import { ACCEPT, maybeLink } from './options.ts'
 
 export const FILE_COMMANDS: readonly CommandRow[] = [
   {
@@ -22,6 +22,7 @@ export const FILE_COMMANDS: readonly CommandRow[] = [
         flags: '--allow-delete',
         text: 'delete the links and mirror topics that are declared as deleted, and the records that a changed retention no longer keeps',
       },
+      ACCEPT,
       { flags: '--timeout <time>', text: 'how long to wait for each state change (90s, 5m, 1h; default 5m)' },
       { flags: '--details', text: 'show a message for each mirror, also if several have the same cause' },
     ],

@@ -26,6 +26,8 @@ export const ErrorBody = Type.Object({
   error_code: Type.Integer(),
   message: nullable(Type.String()),
   hint: Type.Optional(Type.String()),
+  /** With LOSS_NOT_ACCEPTED, the code that `accept` must contain. */
+  loss_code: Type.Optional(Type.String()),
 })
 
 /** Answers that every operation may give; 429 is one of ErrorBody, too, for clients that decode it. */

@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import type { LinkData, LinkReport } from '../../rest/schemas/links.ts'
-import { call } from '../api/api-client.ts'
+import { ApiError, call } from '../api/api-client.ts'
 import { linkPath } from '../api/paths.ts'
 import { refreshSoon } from '../live/cluster-state.ts'
 import { Button } from '../parts/button.tsx'
@@ -12,6 +12,7 @@ import { Dialog } from '../parts/dialog.tsx'
 import { useLoaded } from '../parts/loaded.ts'
 import { Failure, Nothing, Notice } from '../parts/notice.tsx'
 import { counted } from '../text/numbers.ts'
+import { LossChoice } from './loss-choice.tsx'
 import { TypedName } from './typed-name.tsx'
 
 export function DeleteLink({ link, close }: { readonly link: LinkData; readonly close: () => void }) {
@@ -19,10 +20,15 @@ export function DeleteLink({ link, close }: { readonly link: LinkData; readonly 
   const force = useSignal(false)
   const isConfirmed = useSignal(false)
   const error = useSignal<unknown>(undefined)
-  const query = () => ({ report: 'true', force: force.value ? 'true' : undefined })
+  const accepted = useSignal<readonly string[]>([])
+  const query = () => ({
+    report: 'true',
+    force: force.value ? 'true' : undefined,
+    accept: accepted.value.join() || undefined,
+  })
   const dry = useLoaded(
     signal => call<LinkReport>('DELETE', linkPath(name), { query: { ...query(), validate_only: 'true' }, signal }),
-    String(force.value),
+    JSON.stringify(query()),
   )
   const remove = async () => {
     try {
@@ -33,6 +39,12 @@ export function DeleteLink({ link, close }: { readonly link: LinkData; readonly 
       error.value = problem
     }
   }
+  const toggle = (code: string) => {
+    const others = accepted.value.filter(other => other !== code)
+    accepted.value = accepted.value.includes(code) ? others : [...others, code]
+    error.value = undefined
+  }
+  const losses = [dry.error.value, error.value].flatMap(one => (one instanceof ApiError && one.lossCode) || [])
   const failedOver = dry.value.value?.failed_over ?? []
   return (
     <Dialog
@@ -55,10 +67,13 @@ export function DeleteLink({ link, close }: { readonly link: LinkData; readonly 
         <input type="checkbox" checked={force.value} onClick={() => (force.value = !force.value)} />
         Fail over all mirrors that are not stopped
       </label>
+      <LossChoice found={losses} accepted={accepted.value} toggle={toggle} />
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure
         error={dry.error.value}
-        {...(force.value ? {} : { hint: 'Promote or fail over the mirrors first, or select the option above.' })}
+        {...(force.value || losses.length > 0
+          ? {}
+          : { hint: 'Promote or fail over the mirrors first, or select the option above.' })}
       />
       <Failure error={error.value} />
       {!dry.value.value && !dry.error.value ? <Nothing>Loading…</Nothing> : null}

@@ -9,13 +9,19 @@ export class ApiError extends Error {
   readonly status: number
   readonly code: number
   readonly hint: string | undefined
+  /** The loss that the request must accept. */
+  readonly lossCode: string | undefined
 
-  constructor(status: number, body: { readonly error_code?: number; readonly message?: string | null; hint?: string }) {
+  constructor(
+    status: number,
+    body: { readonly error_code?: number; readonly message?: string | null; hint?: string; loss_code?: string },
+  ) {
     super(body.message ?? `The node returned HTTP ${status}.`)
     this.name = 'ApiError'
     this.status = status
     this.code = body.error_code ?? status
     this.hint = body.hint
+    this.lossCode = body.loss_code
   }
 }
 

@@ -1,7 +1,7 @@
 /** Every interface reports a group that reads a mirrored topic, and that the link does not select. */
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
@@ -95,6 +95,45 @@ test('a link that is created with only --topics syncs their groups', async () =>
   await createLink('web', '--topics clicks')
   await eventually(async () => match(await syncedGroups('web'), /analytics/))
   await eventually(async () => equal((await statusOf('web', 0)).protection, 'PROTECTED'))
+})
+
+/** Creates a link that does not select `billing`, and whose mirror has the name LINK.orders. */
+async function partialLink(link: string): Promise<void> {
+  await createLink(link, `--config link.prefix=${link}. --topics orders --groups shop-*`)
+  await eventually(async () => match(await syncedGroups(link), /shop-web/))
+}
+
+test('apply fails a mirror over only if it names the loss', async t => {
+  await partialLink('declared')
+  const folder = await mkdtemp(join(tmpdir(), 'lockstep-groups-'))
+  t.after(() => rm(folder, { recursive: true, force: true }))
+  const { links } = JSON.parse(await lockstep('export --link declared -o json'))
+  const file = join(folder, 'links.json')
+  await writeFile(
+    file,
+    JSON.stringify({ links: [{ ...links[0], mirrors: [{ topic: 'orders', state: 'failed-over' }] }] }),
+  )
+  const { code, err } = await lockstepAt(standby.rest.origin, ['apply', '-f', file, '--allow-failover'])
+  match(`${code} ${err}`.replaceAll(/\s+/g, ' '), /^1 .*nothing was changed.*billing.*--accept GROUPS_NOT_SELECTED/)
+  await lockstep(`apply -f ${file} --allow-failover --accept GROUPS_NOT_SELECTED`)
+  match(await lockstep('mirror list --link declared'), /declared\.orders.*STOPPED/)
+})
+
+test('the web UI deletes a link once the loss is selected', { skip }, async () => {
+  await partialLink('deleted')
+  const browser = await opened.add(UiBrowser.start())
+  const { page } = await browser.open(`${standby.rest.origin}/#/links/deleted`)
+  await page.getByRole('button', { name: 'Delete link' }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Fail over all mirrors').check()
+  await dialog.getByText('could skip records: billing.').waitFor()
+  const remove = dialog.getByRole('button', { name: 'Delete link' })
+  equal(await remove.isDisabled(), true)
+  await dialog.getByLabel('Accept this loss (GROUPS_NOT_SELECTED)').check()
+  await dialog.getByRole('textbox').fill('deleted')
+  await remove.click()
+  await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor()
+  await lockstep('link describe deleted', { code: 1 })
 })
 
 async function plannedLink(t: TestContext, options: string): Promise<string> {

@@ -2,6 +2,7 @@
 
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import { printableLine } from '../../../core/printable.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { readStdin } from '../../argument-file.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { EXIT, PartlyFailed } from '../../failure.ts'
@@ -15,7 +16,7 @@ import { problemList, readLinksFiles } from './links-file.ts'
 import { type ConfigChange, type LinkPlan, type MirrorChange, planLinks } from './plan.ts'
 import { foldSharedCauses } from './shared-causes.ts'
 
-interface Options {
+interface Options extends Acceptance {
   readonly file: readonly string[]
   readonly dryRun?: boolean
   readonly check?: boolean
@@ -46,7 +47,7 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
   const timeoutMs = lengthOfTime('--timeout', options.timeout ?? '5m')
   const stdin = options.file.includes('-') ? await readStdin() : ''
   const files = readLinksFiles(options.file, stdin)
-  const { plans, problems } = await retryWhileAway(() => planLinks(context.admin, files), {
+  const { plans, problems } = await retryWhileAway(() => planLinks(context.admin, files, options), {
     deadlineMs: performance.now() + Math.min(timeoutMs, STARTUP_MS),
     mustBeReachable: true,
   })

@@ -117,7 +117,8 @@ class LinkRun {
         plan.failures.push(`Link "${this.#name}" was not paused, so that the next apply can complete its promotes.`)
       else if (this.#latePause) await this.#update([this.#latePause])
       await untilUnlisted(this.#admin, this.#name, this.#deleted, this.#timeoutMs)
-      if (plan.link?.action === 'delete') plan.warnings.push(...(await this.#admin.deleteLink(this.#name)).warnings)
+      if (plan.link?.action === 'delete')
+        plan.warnings.push(...(await this.#admin.deleteLink(this.#name, plan.acceptance)).warnings)
     })
   }
 
@@ -178,7 +179,10 @@ async function runAction(admin: AdminClient, plan: LinkPlan, action: StateAction
   if (topics.length === 0) return
   const accepted: string[] = []
   const startMs = performance.now()
-  const rows = await admin.alterMirrors(plan.declared.name, action, topics, { retryTimeoutMs: timeoutMs })
+  const rows = await admin.alterMirrors(plan.declared.name, action, topics, {
+    retryTimeoutMs: timeoutMs,
+    ...plan.acceptance,
+  })
   for (const row of rows) {
     if (isRefused(row))
       plan.failures.push(`The ${action} of "${row.mirror_topic_name}" was refused: ${row.error_message}`)

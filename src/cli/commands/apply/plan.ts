@@ -13,6 +13,7 @@ import { forEachBounded } from '../../../core/async/bounded-work.ts'
 import { byteText } from '../../../core/byte-text.ts'
 import { listed } from '../../../core/listed.ts'
 import { withOrigins } from '../../../core/property-origins.ts'
+import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { RETENTION_KEYS } from '../../../core/vocabulary/retention-limits.ts'
 import type { TopicConfigDataList } from '../../../rest/schemas/configs.ts'
 import type { CheckedDefinitionData, LinkDefinitionData } from '../../../rest/schemas/link-definition.ts'
@@ -51,6 +52,8 @@ export interface MirrorChange {
 
 export interface LinkPlan {
   readonly declared: DeclaredLink
+  /** The losses that the command accepts for a promote, a failover and the deletion of the link. */
+  readonly acceptance: Acceptance
   /** The declared properties in the node's canonical form. */
   configs: Configs
   /** The properties before the apply; empty for a new link. */
@@ -117,6 +120,7 @@ const keepsMirroring = ({ state }: DeclaredMirror): boolean => state === 'active
 export async function planLinks(
   admin: AdminClient,
   links: readonly DeclaredLink[],
+  { accept }: Acceptance,
 ): Promise<{ plans: LinkPlan[]; problems: string[] }> {
   const existing = await readExisting(admin, links)
   const planning = planningOf(admin, links, existing)
@@ -126,6 +130,7 @@ export async function planLinks(
     const current = present?.definition.configs ?? {}
     const plan: LinkPlan = {
       declared,
+      acceptance: { accept },
       configs: {},
       current,
       mirrors: [],
@@ -362,7 +367,10 @@ async function validateAction(
     return
   }
   const origins = new Map(changes.map(({ topic, declared }) => [topic, declared.origin]))
-  const rows = await admin.alterMirrors(plan.declared.name, action, [...origins.keys()], { validateOnly: true })
+  const rows = await admin.alterMirrors(plan.declared.name, action, [...origins.keys()], {
+    validateOnly: true,
+    ...plan.acceptance,
+  })
   for (const row of rows.filter(isRefused))
     plan.problems.push(`${origins.get(row.mirror_topic_name)}: ${row.error_message}`)
   noteRows(plan, action, rows)
