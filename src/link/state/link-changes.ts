@@ -52,7 +52,7 @@ export class LinkChanges {
   remove(linkId: Uuid, records: () => readonly StateRecord[]): Promise<void> {
     return this.#queues.run(linkId, async () => {
       await this.#journal.certain()
-      await this.#journal.appendRemoval(linkId, records())
+      await this.#journal.appendRemoval(linkId, records)
     })
   }
 

@@ -161,9 +161,12 @@ export class MirrorChanges {
   /** Writes a new mirror's record and `more` atomically. It replaces the record of an earlier topic of that name. */
   async create(record: MirrorRecord, more: readonly StateRecord[]): Promise<void> {
     await this.#remember?.(record.topicId)
-    await this.#queues.run(mirrorIdText(record), () =>
-      this.#journal.append([mirrorStateRecord(this.#numbered(record)), ...more]),
-    )
+    await this.#queues.run(mirrorIdText(record), async () => {
+      await this.#journal.certain()
+      // No request could free a topic that is fenced for a deleted link.
+      if (!this.#desired.link(record.linkId)) throw linkError('LINK_NOT_FOUND', { link: record.linkId })
+      await this.#journal.append([mirrorStateRecord(this.#numbered(record)), ...more])
+    })
   }
 
   /** Notes that the deletion of a replaced topic has had no definite response. */

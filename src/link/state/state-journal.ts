@@ -68,12 +68,17 @@ export class StateJournal {
 
   /**
    * Appends the tombstones of a link. Until they are replayed, other callers still see the link, and nothing would ever
-   * remove a record that they wrote. Their appends therefore reject with LINK_NOT_FOUND.
+   * remove a record that they wrote. Their appends therefore reject with LINK_NOT_FOUND, and `records` is called once
+   * their earlier appends are replayed.
    */
-  async appendRemoval(linkId: Uuid, records: readonly StateRecord[]): Promise<void> {
-    const appended = this.append(records)
+  async appendRemoval(linkId: Uuid, records: () => readonly StateRecord[]): Promise<void> {
     this.#removing.add(linkId)
-    await appended.finally(() => this.#removing.delete(linkId))
+    try {
+      if (this.#running) await this.appendNoOp()
+      await this.append(records())
+    } finally {
+      this.#removing.delete(linkId)
+    }
   }
 
   /** Appends a record that the leader of a partition on another node has proposed. */

@@ -248,11 +248,14 @@ async function runDeletion(
     const left = await context.runtime(linkId)?.schemas.releaseAll()
     if (left && !options.mayLeaveLocks) throw linkError('LINK_HAS_LOCKED_SUBJECTS', { link: link.name, ...left })
     if (left) context.logger.warn(lockedWarning(left), { link: link.name })
-    const open = openTopics(context, link)
-    if (open.length > 0) throw linkError('LINK_HAS_MIRRORS', { link: link.name, topics: open })
-    // The report goes with the link, and no request waits for a deletion that the reconciler finishes.
-    for (const { code, message } of ofStops) context.logger.warn(message, { link: link.name, code })
-    await context.linkChanges.remove(linkId, () => deletionRecords(context, link))
+    await context.linkChanges.remove(linkId, () => {
+      // The peer's reverse can make a topic a mirror of this link at any moment.
+      const open = openTopics(context, link)
+      if (open.length > 0) throw linkError('LINK_HAS_MIRRORS', { link: link.name, topics: open })
+      // The report goes with the link, and no request waits for a deletion that the reconciler finishes.
+      for (const { code, message } of ofStops) context.logger.warn(message, { link: link.name, code })
+      return deletionRecords(context, link)
+    })
     context.logger.info('link deleted', { link: link.name })
   })
   return warnings
