@@ -135,6 +135,26 @@ test('a start offset is no difference, but a group below it is', async t => {
   match(textsOf(accepted?.warnings).join(), /billing: The group would skip offsets 3 to 19/)
 })
 
+test('a pending promote waits if a group has moved below the start offset, until a request accepts that', async t => {
+  const { fixture, source, act } = await mirroring(t, { 'mirror.start.offset.spec': 'latest' })
+  source.append(batchAt(20, 1))
+  equal((await act('promote', false))?.errorMessage, null)
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  const afterRounds = async () => {
+    await fixture.mirrorAll()
+    for (let second = 0; second < 10; second++) {
+      await fixture.clock.advance(1000)
+      await fixture.settle()
+    }
+    return fixture.engine.describeMirror('west', 'orders')
+  }
+  const { status, stateTransitionErrors } = await afterRounds()
+  deepEqual([status, stateTransitionErrors[0]?.code], ['PENDING_STOPPED', 'GROUP_SKIPS_RECORDS'])
+  const accept = ['GROUP_SKIPS_RECORDS'] as const
+  await fixture.engine.alterMirrors('west', 'promote', { selection, validateOnly: false, accept })
+  equal((await afterRounds()).status, 'STOPPED')
+})
+
 test("a mirror's own retention explains only the records that have expired", async t => {
   const { fixture, topic, log, codes, act } = await mirroring(t, OWN_RETENTION, nowMs => [
     datedBatch(0, nowMs - 3 * HOUR_MS),

@@ -16,7 +16,7 @@ import type { Finding } from '../../api/cutover-api.ts'
 import { compareDurability } from '../../comparison/compare-durability.ts'
 import { compareGroups } from '../../comparison/compare-groups.ts'
 import type { SourceCluster } from '../../ports/index.ts'
-import { type OperationContext, querySource, requireRunning } from '../../runtime/operation-context.ts'
+import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { type ReadingGroups, readGroups } from '../../tasks/groups/source-groups.ts'
@@ -104,39 +104,6 @@ export async function groupFindings(
     readGroupConfigs({ ...parts, ...options, configs: runtime.configs, groupIds, sync: runtime.groupStates.configs }),
   ])
   return found.flat()
-}
-
-/**
- * Reads the synced groups once, and finds those that would skip records of some of these mirrors, because the mirrors
- * began above their offsets. The final sync waits for groups that cannot be read.
- */
-export function skipFinder(
-  context: ComparisonContext,
-  linkId: Uuid,
-  all: readonly MirrorRecord[],
-): (mirrors: readonly MirrorRecord[]) => Promise<Warning[]> {
-  const beganLate = (mirror: MirrorRecord): boolean => hasRemotePrimary(mirror) && mirror.startOffsets.some(Boolean)
-  let read: Promise<ReadingGroups> | undefined
-  return async mirrors => {
-    if (!mirrors.some(beganLate)) return []
-    const { runtime, source } = requireRunning(context, linkId)
-    const { configs, groupStates } = runtime
-    if (!configs.must('consumer.offset.sync.enable')) return []
-    const signal = AbortSignal.timeout(configs.must('request.timeout.ms'))
-    const skips = await querySource(context.desired.link(linkId)?.name ?? linkId, source, async () => {
-      const link = { linkId, mirrors: all.filter(beganLate), source, configs, signal }
-      read ??= readGroups({ ...link, groupActivity: groupStates.activity, clock: context.clock })
-      const synced = (await read).groups.filter(({ isSynced }) => isSynced)
-      return await compareGroups(
-        { source, destination: context.destination, signal },
-        mirrors.filter(beganLate),
-        synced,
-      )
-    })
-    return skips.flatMap(({ subject, message }) =>
-      coded('GROUP_SKIPS_RECORDS', `Group "${subject}" is behind. ${message}`),
-    )
-  }
 }
 
 async function readAndCompareGroups(context: ComparisonContext, compared: Compared): Promise<Finding[]> {

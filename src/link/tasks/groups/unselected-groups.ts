@@ -9,11 +9,11 @@ import { CANARY_PREFIX } from '../../../core/vocabulary/canary-names.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { decidesEveryGroup, decidesGroup } from '../../config/group-selection.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import type { SourceCluster, SourceGroupOffsets } from '../../ports/index.ts'
+import type { SourceCluster } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { type GroupKind, groupKinds } from './group-kinds.ts'
+import { readMovingGroups } from './moving-groups.ts'
 import { isSyncedBack } from './standby-commits.ts'
 
 export interface SelectingLink {
@@ -36,10 +36,7 @@ const isLocksteps = (groupId: string): boolean => groupId.startsWith('__lockstep
 export const incomplete = (cause: string): string =>
   `Whether unsynced groups read mirrored topics is unknown: ${cause}. Repeat the request when the source can list its groups.`
 
-/**
- * Never rejects. It sends no request if the link's properties decide about every group. A group that shows no offset at
- * all is read again in the partitions of the `moving` mirrors, because a coordinator can omit commits from the first read.
- */
+/** Never rejects. It sends no request if the link's properties decide about every group. */
 export async function findUnselectedGroups(
   link: SelectingLink,
   moving: readonly MirrorRecord[],
@@ -56,23 +53,13 @@ export async function findUnselectedGroups(
     const open = groups.filter(
       ({ groupId }) => !(isDecided(groupId) || isLocksteps(groupId) || isSyncedBack(sides, groupId)),
     )
-    const topics = moving.map(({ sourceTopic, startOffsets }) => ({
-      topic: sourceTopic,
-      partitions: [...startOffsets.keys()],
-    }))
-    const readKind = async (kind: GroupKind): Promise<(SourceGroupOffsets | undefined)[]> => {
-      const ids = open.filter(kind.keeps).map(({ groupId }) => groupId)
-      const all = ids.length > 0 ? await kind.atSource(source, ids, signal) : undefined
-      const empty = ids.flatMap(groupId => (all?.offsets.get(groupId)?.length === 0 ? { groupId, topics } : []))
-      return empty.length > 0 && topics.length > 0 ? [all, await kind.byPartition(source, empty, signal)] : [all]
-    }
-    const reads = (await source.whileResponding(() => Promise.all(groupKinds.map(readKind)))).flat()
+    const reads = await source.whileResponding(() => readMovingGroups({ source, signal }, open, moving))
     for (const read of reads)
-      for (const [groupId, offsets] of read?.offsets ?? []) {
-        const places = [...offsets, ...(read?.unknown?.get(groupId) ?? [])]
+      for (const [groupId, offsets] of read.offsets) {
+        const places = [...offsets, ...(read.unknown?.get(groupId) ?? [])]
         for (const topic of new Set(places.map(place => place.topic))) readers.getOrInsert(topic, []).push(groupId)
       }
-    const unread = reads.flatMap(read => [...(read?.failures.keys() ?? [])]).sort()
+    const unread = reads.flatMap(read => [...read.failures.keys()]).sort()
     const ofUnread =
       `These groups are not synced, and whether they read mirrored topics is unknown: ${listed(unread)}. ` +
       `Grant the link DESCRIBE on them at the source, or ${SELECT}.`

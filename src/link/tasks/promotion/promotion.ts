@@ -17,7 +17,7 @@ import type { SourceActivity } from '../topics/source-activity.ts'
 import { drainForwarding } from './drain-forwarding.ts'
 import { type FinalSyncParts, syncUnits } from './final-syncs.ts'
 import { checkMirror, type MirrorCheck } from './mirror-check.ts'
-import { selectionErrors } from './pending-losses.ts'
+import { groupLossErrors } from './pending-losses.ts'
 import { holdAgain, isNearlyCaughtUp, releaseIfOverdue } from './promote-hold.ts'
 import { isPromoted, type PromotionUnit, promotionUnits } from './promotion-units.ts'
 import { awaitsProducers, withRecentProducer } from './source-producers.ts'
@@ -109,7 +109,7 @@ async function promoteUnit(parts: PromotionParts, { records, blockedBy }: Promot
 
 /** Runs the final syncs, and resolves to the errors that block each unit. */
 async function finalErrors(parts: PromotionParts, units: readonly (readonly MirrorRecord[])[]): Promise<TaskError[][]> {
-  const [ofSyncs, ofGroups] = await Promise.all([syncUnits(parts, units), selectionErrors(parts.link, units)])
+  const [ofSyncs, ofGroups] = await Promise.all([syncUnits(parts, units), groupLossErrors(parts, units)])
   return ofSyncs.map((errors, index) => [...errors, ...(ofGroups[index] ?? [])])
 }
 
