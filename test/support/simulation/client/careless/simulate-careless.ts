@@ -90,7 +90,7 @@ class History {
     this.#faults = new Faults(sites)
     const groups = groupsOf(sites.plan)
     const exportDirectory = join(folder, 'stranded')
-    const world = { sites, outages: this.#outages, faults: this.#faults, groups, exportDirectory }
+    const world = { sites, outages: this.#outages, faults: this.#faults, terminals, groups, exportDirectory }
     const names = sites.pick([['orders'], ['orders', 'payments']]).map(name => TOPIC_PREFIX + name)
     this.#topics = names.map(name => new Topic(world, name))
     this.#applications = new Applications(sites, this.#topics)

@@ -40,6 +40,8 @@ export const urlOf = (site: SiteName): string => `http://${site}.invalid`
 export class Terminals {
   readonly #sites: Sites
   #session = new AbortController()
+  /** For each change that a node is serving, whether its command has left. */
+  readonly #serving = new Set<() => boolean>()
 
   constructor(sites: Sites, time: VirtualTime) {
     this.#sites = sites
@@ -53,6 +55,11 @@ export class Terminals {
     time.replace(performance, { now: () => time.monotonicMs() })
     time.replace(Date, { now: () => time.nowMs() })
     time.replace(http, { request: (url: URL, options: http.RequestOptions) => this.#request(url, options) })
+  }
+
+  /** A node carries out a request although its command was interrupted. */
+  get hasAbandonedRequest(): boolean {
+    return this.#serving.values().some(isAbandoned => isAbandoned())
   }
 
   async run(args: readonly string[]): Promise<Result> {
@@ -73,7 +80,7 @@ export class Terminals {
 
   /** The part of `http.request` that the admin client uses. */
   #request(url: URL, { method, headers, timeout = 0, signal }: http.RequestOptions): EventEmitter {
-    const sites = this.#sites
+    const [sites, serving] = [this.#sites, this.#serving]
     const site = sites.both.find(({ name }) => urlOf(name) === url.origin)
     if (!site) throw new Error(`no site has the address ${url.origin}`)
     const ended = new AbortController()
@@ -111,7 +118,9 @@ export class Terminals {
         while (!clock.isKilled && !done.aborted) await sleep(sites.time, 1000, done)
         throw new Error('the connection was reset')
       }
-      return await Promise.race([app.inject(injected), reset()])
+      const isAbandoned = (): boolean => done.aborted && !clock.isKilled
+      if (method !== 'GET') serving.add(isAbandoned)
+      return await Promise.race([app.inject(injected).finally(() => serving.delete(isAbandoned)), reset()])
     }
   }
 }

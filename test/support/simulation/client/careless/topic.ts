@@ -19,11 +19,13 @@ import { Group, type GroupKind } from './group.ts'
 import type { Outages } from './outages.ts'
 import { type CarelessPlan, SHORT_RETENTION_MS } from './plan.ts'
 import { BROKERS } from './replicas.ts'
+import type { Terminals } from './terminals.ts'
 
 export interface Surroundings {
   readonly sites: Sites<CarelessPlan>
   readonly outages: Outages
   readonly faults: Pick<Faults, 'endMs'>
+  readonly terminals: Pick<Terminals, 'hasAbandonedRequest'>
   readonly groups: readonly GroupKind[]
   readonly exportDirectory: string
 }
@@ -253,7 +255,8 @@ export class Topic {
   }
 
   #waive([east, west]: readonly [Set<string>, Set<string>]): void {
-    const isPending = this.isMoving || this.copies.some(copy => this.#isChanging(copy))
+    const isPending =
+      this.isMoving || this.#world.terminals.hasAbandonedRequest || this.copies.some(copy => this.#isChanging(copy))
     const { elapsedMs } = this.#world.sites
     for (const consent of this.consents) {
       const [own, peer] = consent.site.name === 'east' ? [east, west] : [west, east]
