@@ -19,6 +19,8 @@ export class Group {
   polledMs = 0
   /** The partitions, by topic id, in which it has ever had an offset. */
   readonly #known = new Set<string>()
+  /** Its own last commit in each of them. */
+  readonly #commits = new Map<string, number>()
 
   constructor(kind: GroupKind) {
     this.kind = kind
@@ -40,8 +42,10 @@ export class Group {
     const committed = await this.#committed(copy, partition)
     if (committed === undefined) return undefined
     const isReset = committed < start || committed > end
+    // Retention can also overtake it during an outage of its coordinator. The laws then judge only the deleted records.
+    const isOvertaken = !mayStall && this.#commits.get(`${copy.topicId}-${partition}`) === committed
     // A share partition moves up to the log start offset.
-    const reset = this.kind.isShare && committed >= 0 && committed < start ? start : stable
+    const reset = (this.kind.isShare || isOvertaken) && committed >= 0 && committed < start ? start : stable
     const from = isReset ? reset : committed
     const to = Math.max(from, mayStall || stable - left > from ? stable - left : stable)
     for (const [offset, text] of records) if (offset >= from && offset < to) this.processed.add(text)
@@ -50,7 +54,8 @@ export class Group {
     return `${this.kind.name} finds offset ${committed} at ${copy}-${partition} (${start} to ${end}), and resets`
   }
 
-  async commit({ site, name }: Copy, partitionIndex: number, offset: number): Promise<void> {
+  async commit({ site, name, topicId }: Copy, partitionIndex: number, offset: number): Promise<void> {
+    this.#commits.set(`${topicId}-${partitionIndex}`, offset)
     const { node } = site.broker
     const groupId = this.kind.name
     if (this.kind.isShare) {
