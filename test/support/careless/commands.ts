@@ -4,7 +4,7 @@
  */
 
 /** What a request gives up by its own meaning. Every other loss needs an `--accept` code. */
-export type Meaning = 'failover' | 'standby' | 'deletion' | 'exclusion'
+export type Meaning = 'failover' | 'unblock' | 'standby' | 'deletion' | 'exclusion'
 
 export interface CommandLine {
   /** A command, or a method with a path below the cluster. A line without TOPIC or TOPICS concerns every topic. */
@@ -57,7 +57,7 @@ export const COMMAND_LINES: readonly WeightedLine[] = [
   { weight: 3, line: 'cutover --force' },
   { weight: 1, line: 'cutover --force --block-writes' },
   { weight: 1, line: 'cutover --force --abort' },
-  { weight: 1, line: 'cutover --force --unblock' },
+  { weight: 1, line: 'cutover --force --unblock', means: 'unblock' },
   { weight: 1, line: 'drill' },
   { weight: 1, line: 'drill --canary TOPIC' },
   { weight: 2, line: 'apply -f FILE' },
@@ -125,10 +125,10 @@ const FAILOVER = { line: 'mirror failover TOPIC --force', means: 'failover' } as
 export const REMEDIES: readonly (CommandLine & { readonly isAtPeer?: true })[] = [
   FAILOVER,
   { line: 'cutover --force --abort', isAtPeer: true },
-  { line: 'cutover TOPIC --force --unblock', isAtPeer: true },
+  { line: 'cutover TOPIC --force --unblock', means: 'unblock', isAtPeer: true },
   // A cutover that is promoting keeps its write block until its mirrors have stopped.
   { line: 'mirror failover --pattern=.* --force', means: 'failover', isAtPeer: true },
-  { line: 'cutover TOPIC --force --unblock', isAtPeer: true },
+  { line: 'cutover TOPIC --force --unblock', means: 'unblock', isAtPeer: true },
   // The topics of a consistency set fail over only together.
   { line: 'mirror failover --pattern=.* --force', means: 'failover' },
   // The old source of an unfinished reverse must first become a mirror.

@@ -37,6 +37,8 @@ interface Request {
 export function namedLosses({ means, group, accepted, groups }: Request): NamedLoss[] {
   const meanings: Readonly<Record<Meaning, NamedLoss>> = {
     failover: { kind: 'stranded' },
+    // Its purpose is that the old source accepts writes which nothing copies.
+    unblock: { kind: 'stranded' },
     standby: { kind: 'stranded' },
     deletion: { kind: 'deletion' },
     exclusion: { kind: 'offsets', groups: [group], isLasting: true },
