@@ -134,4 +134,6 @@ export const REMEDIES: readonly (CommandLine & { readonly isAtPeer?: true })[] =
   // The old source of an unfinished reverse must first become a mirror.
   { line: 'mirror truncate-and-restore TOPIC --force --recopy --export-dir EXPORTS --export-history --wait=30s' },
   FAILOVER,
+  // A cutover needs the source to end, and a connection can take a while to recover from a fault.
+  { line: 'cutover TOPIC --force --unblock', means: 'unblock', isAtPeer: true },
 ]
