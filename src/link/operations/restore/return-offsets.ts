@@ -12,7 +12,7 @@ import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { KeptOffset, KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
 import { isBecomingMirror, isStopping } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
-import { groupOffsetsStateRecord, tombstone } from '../../state/records/record-codec.ts'
+import { groupOffsetsStateRecord, keptOffsetsStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { keptOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
@@ -82,13 +82,20 @@ async function returnToGroup(
     )
   const isStopped = mirror.state === 'STOPPED'
   const present = await presentOffsets(context, kept)
+  const isMoved = (one: KeptOffset): boolean =>
+    isClients(present.get(one.partition), one, mirror.startOffsets[one.partition] ?? 0)
+  if (isStopped && kept.offsets.some(isMoved)) {
+    // A running client can reach its old commit by chance, and would then be moved back.
+    const offsets = kept.offsets.filter(one => !isMoved(one))
+    if (offsets.length === 0) return true
+    await linkChanges.append(linkId, [keptOffsetsStateRecord({ ...kept, offsets })])
+  }
   const writes: GroupOffset[] = []
   let isCopied = true
   for (const one of kept.offsets) {
     const { partition } = one
     const [start, end] = [mirror.startOffsets[partition], ends[partition]]
-    if (start === undefined || end === undefined || isClients(present.get(partition), one, start)) continue
-    if (isOfSync(partition)) continue
+    if (start === undefined || end === undefined || isMoved(one) || isOfSync(partition)) continue
     const isReached = isStopped || one.offset <= end
     const offset = isReached ? Math.max(start, Math.min(one.offset, end)) : start
     isCopied &&= isReached
