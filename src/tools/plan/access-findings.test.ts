@@ -18,6 +18,7 @@ function lines(source: object, destination: object, more: Partial<Facts> = {}): 
   const plan = {
     source: { ...cluster, ...selection, principal: 'User:link', ...source },
     destination: { ...cluster, principal: 'User:nodes', ...destination },
+    request: { purpose: 'migration' },
     choice: { mode: 'client' },
     syncsAcls: true,
     sourceAllowsEveryone: true,
@@ -60,4 +61,14 @@ test('only the groups that read the selection get a grant', () => {
   const groups = [{ groupId: 'billing' }, { groupId: 'other-team' }]
   match(lines({ groups, readingGroups: ['billing'] }, {}), /--operation Read --group billing$/)
   match(lines({ groups, readingGroups: undefined }, {}), /--topic orders\nWARNING The groups .* are unknown[^\n]*$/)
+})
+
+// The way back reads a joined standby as the destination's user. Without its grants, a switchover is refused.
+test('the grants for the way back are not reported as access to revoke', () => {
+  const ofWayBack = ['READ TOPIC orders', 'DESCRIBE GROUP billing'].map(grant => acl(`ALLOW nodes ${grant}`))
+  const source = { readingGroups: ['billing'] }
+  const standby = { request: { purpose: 'disaster-recovery' }, choice: { mode: 'joined' }, sourceAllowsEveryone: false }
+  strictEqual(lines(source, { acls: ofWayBack }, standby as Partial<Facts>), '')
+  const acls = [...ofWayBack, acl('ALLOW other READ TOPIC orders')]
+  match(lines(source, { acls }, standby as Partial<Facts>), /^INFO User:other gains Read on the topic orders [^\n]*$/)
 })

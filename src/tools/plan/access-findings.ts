@@ -14,7 +14,7 @@ import { type ClusterScan, knownAcls } from './scan/cluster-scan.ts'
 
 type Facts = Pick<
   Plan,
-  'source' | 'destination' | 'choice' | 'syncsAcls' | 'sourceAllowsEveryone' | 'destinationAllowsEveryone'
+  'request' | 'source' | 'destination' | 'choice' | 'syncsAcls' | 'sourceAllowsEveryone' | 'destinationAllowsEveryone'
 >
 
 /** The node of a plan without a destination has neither users nor an authorizer. */
@@ -35,12 +35,14 @@ export function accessFindings(plan: Facts): Finding[] {
   const users = source.principal === undefined ? [] : [source.principal.replace(/^User:/, '')]
   const scope = { configs: source.configs, mirrored: source.selected.map(({ name }) => name), users }
   const synced = plan.syncsAcls ? aclsInScope(acls, scope) : []
-  const nodes = plan.choice.mode === 'client' && destination?.principal ? [destination.principal] : []
+  // Nodes in client mode use the destination's principal, and so does the way back in every mode.
+  const isOwn = plan.choice.mode === 'client' || plan.request.purpose === 'disaster-recovery'
+  const own = isOwn && destination?.principal ? [destination.principal] : []
   const address = shellWord(destination?.access.bootstrapServers ?? '')
   const comparison = {
     source: factsOf(source, acls, plan.sourceAllowsEveryone, [...linkOnlyPrincipals(users, acls, false)]),
     destination: destination
-      ? factsOf(destination, [...knownAcls(destination), ...synced], plan.destinationAllowsEveryone, nodes)
+      ? factsOf(destination, [...knownAcls(destination), ...synced], plan.destinationAllowsEveryone, own)
       : STANDALONE,
     resources: resourcesOf(plan),
     groupPrefix: '',
