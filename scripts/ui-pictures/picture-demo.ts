@@ -43,6 +43,7 @@ export async function startPictureDemo(): Promise<PictureDemo> {
     await fixture.link.alter({
       'cluster.link.retry.timeout.ms': '1000',
       'acl.sync.enable': 'true',
+      'acl.sync.scope': 'ALL',
       'acl.filters':
         '{"aclFilters":[{"resourceFilter":{"resourceType":"any","patternType":"any"},"accessFilter":{"operation":"any","permissionType":"any"}}]}',
     })

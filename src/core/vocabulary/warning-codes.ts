@@ -348,6 +348,11 @@ const rows = {
     drill: 'FAILED',
     meaning: 'The destination still has an ACL that was deleted at the source.',
   },
+  ACL_TOO_WIDE: {
+    scope: 'request',
+    drill: 'FAILED',
+    meaning: "The link has copied an ACL earlier that grants access outside the link's selection.",
+  },
   ACCESS_UNKNOWN: {
     scope: 'request',
     drill: 'UNKNOWN',

@@ -105,11 +105,11 @@ const syncRows = {
   'acl.sync.ms': ms(5000, 'Interval between ACL syncs.', 1000),
   'acl.filters': aclFiltersRow('JSON filters that select the ACLs to sync.'),
   'acl.sync.scope': enumRow({
-    default: 'ALL',
+    default: 'SELECTION',
     values: ['ALL', 'SELECTION'],
     doc:
       "SELECTION creates only the ACLs of the link's topics, and of their principals' selected groups and transactional ids. " +
-      "It leaves out those of the cluster and of the link's own SASL user.",
+      'It narrows wildcards and prefixes to the selection. ALL copies every ACL that acl.filters selects as it is.',
   }),
   'consumer.offset.sync.enable': booleanRow({
     default: false,

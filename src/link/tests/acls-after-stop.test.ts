@@ -17,7 +17,11 @@ import { aclText } from '../ports/acl-names.ts'
 import type { AclBinding, FenceAcl } from '../ports/index.ts'
 import { LinkChanges } from '../state/link-changes.ts'
 
-const syncing = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
+const syncing = {
+  'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
+  'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}',
+}
 const linkOptions = { validateOnly: false, validateLink: true }
 
 function assertAcls({ cluster }: { cluster: FakeCluster }, expected: readonly string[]): void {
@@ -325,7 +329,7 @@ test('a returning coordinator does not take a new grant for one that was revoked
     assertAcls(nodes, acls)
   }
   nodes.source.addTopic('orders', 1)
-  await nodes.engines[1].createLink(linkRequest('west', { ...syncing, 'acl.sync.scope': 'ALL' }), linkOptions)
+  await nodes.engines[1].createLink(linkRequest('west', syncing), linkOptions)
   await nodes.engines[1].createMirror('west', mirrorRequest('orders'))
   nodes.source.addTopic('running', 1)
   await nodes.engines[1].createMirror('west', mirrorRequest('running'))
@@ -352,7 +356,7 @@ test('a late creation is undone, also if the coordinator has lost and regained i
     }
   }
   nodes.source.acls = { kind: 'acls', acls: [parse(WRITER)] }
-  await nodes.engines[1].createLink(linkRequest('west', { ...syncing, 'acl.sync.scope': 'ALL' }), linkOptions)
+  await nodes.engines[1].createLink(linkRequest('west', syncing), linkOptions)
   await nodes.advance(5000)
   nodes.lateRequestsMs = 30_000
   nodes.cluster.changeAcls(() => [])

@@ -31,7 +31,7 @@ const acl = (principal: string, resourceName: string, more: Partial<AclBinding> 
 async function linked(filters: string, names = ['west'], fixture = new EngineFixture()): Promise<EngineFixture> {
   await fixture.start()
   for (const name of names) {
-    const configs = { 'acl.sync.enable': 'true', 'acl.filters': filters }
+    const configs = { 'acl.sync.enable': 'true', 'acl.sync.scope': 'ALL', 'acl.filters': filters }
     await fixture.engine.createLink(linkRequest(name, configs), { validateOnly: false, validateLink: true })
   }
   await fixture.settle()
@@ -291,7 +291,7 @@ test('the scope SELECTION leaves out the ACLs that would lock out other clients 
   })
   await fixture.engine.createLink(request, { validateOnly: false, validateLink: true })
   await round(fixture)
-  const synced = ['User:a billing', 'User:a shop.orders', 'User:a writer', 'User:b s', 'User:b secret']
+  const synced = ['User:a billing', 'User:a shop.orders', 'User:a writer', 'User:b shop.']
   deepEqual(here(fixture).sort(), synced)
 
   const narrower = { name: topics, value: selecting('topicFilters', 'none.'), operation: 'SET' } as const

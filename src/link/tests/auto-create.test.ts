@@ -86,7 +86,7 @@ test('a feature that is switched on later begins at once, and switching it off c
   deepEqual(mirrors(fixture), ['orders ACTIVE'])
   const acl = '{"aclFilters":[{"resourceFilter":{},"accessFilter":{}}]}'
   const groups = '{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}'
-  await alter(fixture, { 'acl.sync.enable': 'true', 'acl.filters': acl })
+  await alter(fixture, { 'acl.sync.enable': 'true', 'acl.sync.scope': 'ALL', 'acl.filters': acl })
   await alter(fixture, { 'consumer.offset.sync.enable': 'true', 'consumer.offset.group.filters': groups })
   for (const [feature, filters] of [
     ['auto.create.mirror.topics.enable', 'auto.create.mirror.topics.filters'],

@@ -7,6 +7,7 @@ import { decodeStateRecord } from '../state/records/record-codec.ts'
 
 const configs = {
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] }),
 }
 const binding = { resourceType: 2, patternType: 3, host: '*', operation: 3, permissionType: 3 }

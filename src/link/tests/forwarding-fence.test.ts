@@ -180,7 +180,12 @@ test('a change that fails is retried with a backoff, and no rates invite produce
 
 test("ACL sync brings a producer's WRITE grant while the link forwards", async () => {
   const filters = '{"aclFilters":[{"resourceFilter":{"resourceType":"topic"}}]}'
-  const { fixture } = await mirrored({ ...FORWARDS, 'acl.sync.enable': 'true', 'acl.filters': filters })
+  const { fixture } = await mirrored({
+    ...FORWARDS,
+    'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
+    'acl.filters': filters,
+  })
   const topic = { resourceType: 2, resourceName: 'orders', patternType: 3 }
   const grant = { ...topic, principal: 'User:app', host: '*', operation: 4, permissionType: 3 }
   fixture.source.acls = { kind: 'acls', acls: [grant] }
@@ -195,6 +200,7 @@ test('the preflight and a change of the link warn of what would interrupt forwar
   fixture.cluster.fence.forwardingRisks = ['There is no standby.']
   const readsOnly = {
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.filters': '{"aclFilters":[{"accessFilter":{"operation":"read"}}]}',
   }
   const properties = async (configs: Record<string, string>) =>

@@ -3,65 +3,15 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Uuid } from '../../core/uuid.ts'
 import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
-import { batchAt, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
-import { type PeerCluster, PeerFixture } from '../fakes/peer-clusters.ts'
+import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { ALL, commit, GRANTS, linked, REVERSE } from '../fakes/linked-pair.ts'
+import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
 import { statusTopicName } from '../remote/status/status-key.ts'
 import { Coordinatorship } from '../state/coordinatorship.ts'
 
 const WITHOUT_GROUPS = { 'consumer.offset.sync.enable': 'false' }
-const GRANTS = [
-  'ALLOW ann READ TOPIC shop.a',
-  'ALLOW ann READ GROUP billing',
-  'ALLOW bob ALL TOPIC shop.b',
-  'ALLOW cy READ TOPIC shop.*',
-] as const
-const REVERSE = 'reverse-and-start-mirror'
-const ALL = { selection: { pattern: '.*' } }
-
-class Pair extends PeerFixture {
-  sync = () => this.pass(12_000, 2000)
-  /** At the east and at the west. */
-  has = (acl: string) => [this.east, this.west].map(side => hasAcl(side, acl))
-  states = (topic: string) => [this.east, this.west].map(side => side.status(topic))
-
-  async act(...[side, action, options = ALL]: Parameters<typeof runAction>) {
-    const rows = runAction(side, action, options)
-    await responded(this, rows)
-    deepEqual(new Set((await rows).map(({ errorMessage }) => errorMessage)), new Set([null]))
-    await this.pass(20_000, 1000)
-  }
-
-  async warnings(side: PeerCluster, code: string) {
-    const row = await responded(this, runAction(side, 'failover', { ...ALL, validateOnly: true }))
-    return (row?.warnings ?? []).flatMap(warning => (warning.code === code ? warning.message : [])).join()
-  }
-}
-
-async function linked(t: TestContext, { eastHalf = PRIMARY_HALF, westHalf = STANDBY_HALF, isOneWay = false } = {}) {
-  const pair = new Pair()
-  t.after(() => pair.stop())
-  const { east, west } = pair
-  for (const side of [east, west]) {
-    side.showsAcls = true
-    side.cluster.deniesWithoutAcl = true
-    await side.start()
-  }
-  for (const topic of ['shop.a', 'shop.b']) {
-    east.cluster.addTopic(topic, 2)
-    east.write(topic, batchAt(0, 1000), 1)
-  }
-  createAcls(east, ...GRANTS)
-  commit(east, 100)
-  await pair.settle()
-  if (isOneWay) await west.engine.createLink(linkRequest('twin', westHalf), { validateOnly: false, validateLink: true })
-  else await west.link('twin', westHalf)
-  await pair.pass(200)
-  if (!isOneWay) await east.link('twin', eastHalf)
-  await pair.sync()
-  return pair
-}
 
 async function switched(t: TestContext, times: number) {
   const pair = await linked(t)
@@ -73,8 +23,6 @@ async function switched(t: TestContext, times: number) {
   return { pair, primary, standby }
 }
 
-const commit = ({ cluster }: PeerCluster, offset: number) =>
-  cluster.commit('billing', [{ topic: 'shop.a', partition: 1, offset, metadata: '', leaderEpoch: 1 }])
 const offsetAt = ({ cluster }: PeerCluster) => cluster.groups.get('billing')?.offsets.get('shop.a/1')?.offset
 const withheld = ({ engine }: PeerCluster) =>
   engine.listWithheldAclChanges('twin')?.map(({ change, acl }) => `${change} ${acl.principal}`)
@@ -155,11 +103,7 @@ test('a restored cluster takes over what has changed while it was down', async t
   await pair.sync()
   for (const acl of GRANTS) deepEqual(pair.has(acl), [true, false], acl)
   await pair.act(east, 'truncate-and-restore', { selection: { names: ['shop.a'] } })
-  deepEqual(
-    GRANTS.filter(acl => pair.has(acl).includes(true)),
-    [GRANTS[2]],
-    'the east has the only shop.b',
-  )
+  for (const acl of GRANTS) deepEqual(pair.has(acl), [false, false], acl)
   deepEqual([pair.states('shop.new'), west.cluster.topicNamed('shop.b')], [['ACTIVE', undefined], undefined])
   deepEqual(east.cluster.groupConfigs.overrides.get('billing'), configs('55000'))
 })
@@ -312,11 +256,12 @@ test('a revoked ACL that also covers a topic outside the link stays at the forme
   const pair = await linked(t)
   const shared = ['ALLOW dee READ TOPIC *', 'ALLOW dee READ GROUP hr']
   pair.east.cluster.addTopic('payroll', 1)
-  createAcls(pair.east, ...shared)
+  const deny = 'DENY dee READ TOPIC shop.b'
+  createAcls(pair.east, ...shared, deny)
   await pair.act(pair.west, REVERSE)
-  deleteAcls(pair.west, ...shared)
+  deleteAcls(pair.west, ...shared, deny, 'ALLOW dee READ TOPIC shop.*')
   await pair.sync()
-  deepEqual(shared.flatMap(pair.has), [true, false, true, false])
+  deepEqual([...shared, deny].flatMap(pair.has), [true, false, true, false, true, false])
   match(await pair.warnings(pair.east, 'ACCESS_REVOKED'), /User:dee/)
 })
 

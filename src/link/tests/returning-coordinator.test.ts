@@ -180,7 +180,11 @@ function withTerms({ cluster }: PeerCluster): () => void {
   }
 }
 
-const aclSync = { 'acl.sync.enable': 'true', 'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}' }
+const aclSync = {
+  'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
+  'acl.filters': '{"aclFilters":[{"resourceFilter":{}}]}',
+}
 
 test("an ACL round that outlasts a term does not restore a revoked grant from the standby's copy", async t => {
   const pair = new PeerFixture()

@@ -156,7 +156,12 @@ for (const peer of ['joined', 'client'] as const)
     if (peer === 'client') compareByRecord(west)
     east.cluster.addTopic('orders', 1)
     const filters = JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'any' } }] })
-    await fixture.start({ 'acl.sync.enable': 'true', 'acl.sync.ms': '1000', 'acl.filters': filters })
+    await fixture.start({
+      'acl.sync.enable': 'true',
+      'acl.sync.scope': 'ALL',
+      'acl.sync.ms': '1000',
+      'acl.filters': filters,
+    })
     const [allow, deny, READ] = [allowEveryone('orders'), denyWrites('orders'), 3]
     const ofClientMode = [
       { ...deny, principal: 'User:app' },

@@ -37,7 +37,7 @@ async function fencedAtWest(t: TestContext, mode = 'BIDIRECTIONAL'): Promise<Pee
   const { east, west } = fixture
   for (const side of [east, west]) side.showsAcls = true
   const filters = '{"aclFilters":[{"resourceFilter":{}}]}'
-  await fixture.start({ 'link.mode': mode, 'acl.sync.enable': 'true', 'acl.filters': filters })
+  await fixture.start({ 'link.mode': mode, 'acl.sync.enable': 'true', 'acl.sync.scope': 'ALL', 'acl.filters': filters })
   await fixture.pass(6000, 1000)
   east.cluster.addTopic('orders', 1)
   east.cluster.unpolledTopics.add('orders')

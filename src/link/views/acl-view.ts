@@ -28,7 +28,6 @@ export function withheldAclChangeViews(
   const here = context.destination.acls()
   if (mode === 'SOURCE' || here.kind !== 'acls' || runtime?.configs.must('acl.sync.enable') === false) return []
   const hasStopped = stoppedMirrors(context, linkId).length > 0
-  if (!hasStopped && mode !== 'BIDIRECTIONAL') return []
   const present = new Set(here.acls.map(aclText))
   // A change that the operator has applied leaves the list at once, even if the source cannot be read.
   const changes = runtime?.withheldAclChanges.latest

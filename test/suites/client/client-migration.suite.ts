@@ -64,6 +64,7 @@ const LINK_CONFIGS = {
   'consumer.offset.sync.ms': '2000',
   'consumer.offset.group.filters': JSON.stringify({ groupFilters: [EVERY_NAME] }),
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '1000',
   'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'any' } }] }),
   'topic.config.sync.ms': '2000',

@@ -111,6 +111,7 @@ before(async () => {
   const configs = Object.entries({
     'bootstrap.servers': source.bootstrap,
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.sync.ms': '1000',
     'acl.filters': JSON.stringify({ aclFilters: [anyAcl] }),
     'consumer.offset.sync.enable': 'true',

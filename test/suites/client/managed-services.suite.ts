@@ -153,7 +153,12 @@ function migratesTo(name: ServiceName): void {
       { resourceFilter: { resourceType: 'topic', name: prefix, patternType: 'prefixed' } },
       { resourceFilter: { resourceType: 'group', name: group, patternType: 'literal' } },
     ]
-    const configs = { 'acl.sync.enable': 'true', 'acl.sync.ms': '1000', 'acl.filters': JSON.stringify({ aclFilters }) }
+    const configs = {
+      'acl.sync.enable': 'true',
+      'acl.sync.scope': 'ALL',
+      'acl.sync.ms': '1000',
+      'acl.filters': JSON.stringify({ aclFilters }),
+    }
     await site.run(`link update ${LINK}`, configs)
   }
 

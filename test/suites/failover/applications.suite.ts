@@ -34,6 +34,7 @@ const LINK_CONFIGS = {
   'consumer.offset.sync.ms': '2000',
   'consumer.offset.group.filters': JSON.stringify({ groupFilters: EVERY_NAME }),
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.filters': JSON.stringify({ aclFilters: [{ accessFilter: { principal: 'User:app' } }] }),
   'auto.create.mirror.topics.enable': 'true',
   'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters: EVERY_NAME }),

@@ -361,7 +361,9 @@ migrationTest('client mode, from the identity policy', 'payments', '', async mig
   // An ACL on all topics would lock the node out of its own topics, so it grants itself access.
   await there.call('admin-security', { op: 'create-acls', acls: allow('app', ['TOPIC', '*'], 'READ', 'WRITE') })
   const filters = JSON.stringify({ aclFilters: [{ accessFilter: { principal: 'User:app' } }] })
-  await run(`lockstep link update ${LINK} --config acl.sync.enable=true --config 'acl.filters=${filters}'`)
+  await run(
+    `lockstep link update ${LINK} --config acl.sync.enable=true --config acl.sync.scope=ALL --config 'acl.filters=${filters}'`,
+  )
   await eventually(async () => match(String(await aclsOf(here)), /(?=.*__lockstep).*User:app/), WAIT)
   await eventually(() => run(steps.checkReadiness), WAIT)
   await permitBlock(migration)

@@ -25,6 +25,7 @@ const properties = {
 }
 const configs = {
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '1000',
   'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'any', patternType: 'any' } }] }),
 }

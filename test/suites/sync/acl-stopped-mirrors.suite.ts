@@ -23,6 +23,7 @@ const properties = {
 }
 const configs = {
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '1000',
   'acl.filters': '{"aclFilters":[{"resourceFilter":{"resourceType":"any"}}]}',
 }

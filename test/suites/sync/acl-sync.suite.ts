@@ -50,7 +50,12 @@ before(async () => {
   there = new TopicSide(driver, { bootstrap: source.bootstrap, dataDirectory: '' })
   here = new TopicSide(driver, { bootstrap: joined?.bootstrap ?? node.bootstrap, auth, dataDirectory: '' })
   const { bootstrap, clusterId } = source
-  const configs = { 'acl.sync.enable': 'true', 'acl.sync.ms': '1000', 'acl.filters': JSON.stringify(everything) }
+  const configs = {
+    'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
+    'acl.sync.ms': '1000',
+    'acl.filters': JSON.stringify(everything),
+  }
   link = await MirrorLink.create(node, 'west', { bootstrap, clusterId, configs })
 })
 after(() => opened.close())

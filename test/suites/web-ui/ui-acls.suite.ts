@@ -28,6 +28,7 @@ test('the ACLs tab shows each withheld change with its command', { skip: skipWit
   await source.rest.call('POST', '/acls', writer)
   await link.alter({
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.sync.ms': '1000',
     'acl.filters': '{"aclFilters":[{"resourceFilter":{"resourceType":"any"}}]}',
   })

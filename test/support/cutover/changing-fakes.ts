@@ -36,7 +36,7 @@ export class ChangingFakes implements ChangingSite {
       return { ...this.#distant(cluster), close: cluster.close, admin: this.#distant(cluster.admin) }
     }
     const engine = await this.#fixture.start()
-    const aclSync = { 'acl.sync.enable': 'true', 'acl.sync.ms': '1000' }
+    const aclSync = { 'acl.sync.enable': 'true', 'acl.sync.scope': 'ALL', 'acl.sync.ms': '1000' }
     const configs = {
       ...syncing,
       ...aclSync,

@@ -99,6 +99,7 @@ export class ChangingKafka implements ChangingSite {
       'consumer.offset.sync.enable': 'true',
       'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
       'acl.sync.enable': 'true',
+      'acl.sync.scope': 'ALL',
       'acl.sync.ms': '1000',
       'acl.filters': JSON.stringify({ aclFilters }),
     }

@@ -98,6 +98,7 @@ export async function createLink(node: LockstepNode, source: CutoverSource): Pro
     'consumer.offset.sync.enable': 'true',
     'consumer.offset.group.filters': `{"groupFilters":${EVERY_NAME}}`,
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.sync.ms': '1000',
     'acl.filters': '{"aclFilters":[{"resourceFilter":{"resourceType":"any"}}]}',
     'auto.create.mirror.topics.enable': 'true',

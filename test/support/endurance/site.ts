@@ -74,6 +74,7 @@ const LINK_CONFIGS = {
   // Retention and compaction need closed segments.
   'topic.config.sync.include': [...defaultIncludedTopicConfigs, 'segment.ms', 'min.cleanable.dirty.ratio'].join(),
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.filters': JSON.stringify({ aclFilters: [EVERY_ACL] }),
   'auto.create.mirror.topics.enable': 'true',
   'auto.create.mirror.topics.filters': JSON.stringify({ topicFilters: EVERYTHING }),

@@ -92,6 +92,7 @@ export async function startForwardingSite(opened: Opened, topics: readonly strin
 /** The properties of a link that syncs the ACLs of one principal. */
 export const aclSyncOf = (principal: string): Record<string, string> => ({
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '1000',
   'acl.filters': JSON.stringify({ aclFilters: [{ accessFilter: { principal } }] }),
 })

@@ -170,6 +170,7 @@ async function writeLinkFile(credentials: Credentials, security: ClientSecurity)
     'consumer.offset.sync.ms': '2000',
     'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.filters': JSON.stringify({ aclFilters }),
     'topic.config.sync.ms': '2000',
     'auto.create.mirror.topics.enable': 'true',

@@ -162,6 +162,7 @@ const lasting = {
   'consumer.offset.sync.ms': '3000',
   'consumer.offset.group.filters': filters.groups,
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '5000',
   'acl.filters': filters.acls,
 }

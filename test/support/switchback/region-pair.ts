@@ -35,6 +35,7 @@ const SYNCS = {
 
 const ACL_SYNC = {
   'acl.sync.enable': 'true',
+  'acl.sync.scope': 'ALL',
   'acl.sync.ms': '1000',
   'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'any' } }] }),
 }

@@ -201,7 +201,7 @@ export async function compareClusters(
 }
 
 const printerOf = (code: string): string =>
-  code === 'ACCESS_REVOKED' ? 'lockstep drill' : 'lockstep cutover --dry-run'
+  code === 'ACCESS_REVOKED' || code === 'ACL_TOO_WIDE' ? 'lockstep drill' : 'lockstep cutover --dry-run'
 
 /** For the result of an action. An unknown that is only INFO needs no attention, and would appear in every result. */
 export function warningsOf(all: readonly Finding[]): Warning[] {

@@ -22,7 +22,6 @@ import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
 import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
-import { wasCommonAcl } from '../../tasks/acls/known-acls.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
 import { mayHaveMembers } from '../../tasks/groups/source-groups.ts'
@@ -125,11 +124,7 @@ export async function accessFindings(
     ],
     users: compareUnmoved(comparison),
     revokedUsers: revokedUsers(comparison),
-    revoked: revokedAccess(comparison, {
-      configs,
-      sides: runtime.sides(),
-      wasCommon: acl => wasCommonAcl({ ...context, linkId }, acl),
-    }),
+    revoked: revokedAccess(comparison, { ...context, linkId, configs, sides: runtime.sides() }),
   }
 }
 
@@ -223,7 +218,10 @@ async function syncedGroups({ source, configs, topics, signal }: Reading): Promi
   const isUnusedGroup = (name: string, isPrefix: boolean): boolean =>
     !listing.problem &&
     !isSelectedFor(filters, name, 'LOCAL_MIRROR') &&
-    !active.some(id => (isPrefix ? id.startsWith(name) : id === name))
+    // ACL sync narrows such a prefix to the selected groups, which are compared one by one.
+    ((isPrefix &&
+      filters.some(one => one.filterType === 'INCLUDE' && one.name.startsWith(name) && one.patternType !== 'REGEX')) ||
+      !active.some(id => (isPrefix ? id.startsWith(name) : id === name)))
   return { resources: byKind.flat(), problem, read, isUnusedGroup }
 }
 

@@ -109,6 +109,7 @@ test('a write block through a source-initiated link is never reported as certain
 test('ACL sync copies no entry of the block, but copies an identical entry without a marker', async () => {
   const fixture = await mirroring({
     'acl.sync.enable': 'true',
+    'acl.sync.scope': 'ALL',
     'acl.filters': '{"aclFilters":[{"resourceFilter":{"resourceType":"any"}}]}',
   })
   fixture.source.acls = { kind: 'acls', acls: [...block, denyWrites('archive')] }

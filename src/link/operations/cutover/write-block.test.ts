@@ -296,6 +296,7 @@ for (const [next, isNextInDoubt, drainMs] of [
   test(`a late ALLOW is lifted and never synced, if the next cutover needs none and ${next}`, async () => {
     const fixture = await mirroring({
       'acl.sync.enable': 'true',
+      'acl.sync.scope': 'ALL',
       'acl.filters': JSON.stringify({ aclFilters: [{ resourceFilter: { resourceType: 'topic' } }] }),
     })
     const land = delayFirstRequests(fixture, [allowEveryone('orders')])

@@ -1,6 +1,7 @@
 /** After a reverse, ACLs flow the other way. That would undo every change of the source that this cluster lacks. */
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
+import { type Acceptance, accepts, howToAccept } from '../../../core/vocabulary/losses.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { accessFindings } from '../comparison/read-access.ts'
 
@@ -16,7 +17,7 @@ const COMPARISON_MS = 15_000
 export async function aclBlocker(
   context: Context,
   linkId: Uuid,
-  { topics, validateOnly }: { readonly topics: readonly string[]; readonly validateOnly: boolean },
+  { topics, validateOnly, accept }: Acceptance & { readonly topics: readonly string[]; readonly validateOnly: boolean },
 ): Promise<string | undefined> {
   const { clock, desired } = context
   const runtime = context.runtime(linkId)
@@ -30,10 +31,12 @@ export async function aclBlocker(
     await context.undisturbed().catch(() => {})
     await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
   }
+  if (accepts({ accept }, 'ACCESS_REVOKED')) return undefined
   const found = await withDeadline(clock, COMPARISON_MS, signal =>
     accessFindings(context, linkId, mirrors, { signal }),
   ).catch(() => undefined)
   if (!found) return 'the ACLs of the two clusters could not be compared in time. Try again'
-  if (found.revoked.length === 0) return undefined
-  return 'this cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them'
+  if (!found.revoked.some(({ code }) => code === 'ACCESS_REVOKED')) return undefined
+  const remedy = `lockstep drill prints the commands that delete them. ${howToAccept('ACCESS_REVOKED').replace(/\.$/, '')}`
+  return `this cluster has ACLs that the source has revoked. ${remedy}`
 }

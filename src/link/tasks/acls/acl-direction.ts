@@ -1,20 +1,25 @@
-/** Applies the rule of the primary side to ACLs: which differences between the clusters ACL sync may remove. */
+/** Applies the rule of the primary side to ACLs: which cluster decides about an entry. */
 
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isSelected, parseNameFilters } from '../../config/name-filters.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
-import { aclPatternTypes, aclResourceTypes, coversName } from '../../ports/acl-names.ts'
+import { aclResourceTypes, coversName } from '../../ports/acl-names.ts'
 import type { AclBinding, Destination } from '../../ports/index.ts'
 import { type LinkedTopic, type PrimarySides, type Side, sideOf } from '../../remote/status/primary-sides.ts'
+import { isWide } from './acl-patterns.ts'
+import type { AclState } from './acl-rules.ts'
 import { isDeny } from './withheld-acls.ts'
-import type { AclDirection, WithheldChange } from './withheld-changes.ts'
 
-function topicsOf(sides: PrimarySides, acl: AclBinding): readonly LinkedTopic[] {
+/** True for a writable copy that the peer has taken over from, and that has not been restored. */
+export const isDeposed = (topic: LinkedTopic | undefined): boolean => topic?.isLeftOver === true && !topic.isMirrored
+
+/** A deposed copy is not among them. Its entries follow the link's other topics, or it would keep revoked users. */
+export function topicsOf(sides: PrimarySides, acl: AclBinding): readonly LinkedTopic[] {
   if (aclResourceTypes[acl.resourceType] !== 'TOPIC') return []
-  if (aclPatternTypes[acl.patternType] === 'PREFIXED' || acl.resourceName === '*')
-    return sides.topics.filter(({ name }) => coversName(acl, name))
-  const topic = sides.topic(acl.resourceName)
-  return topic ? [topic] : []
+  const topics = isWide(acl)
+    ? sides.topics.filter(({ name }) => coversName(acl, name))
+    : [sides.topic(acl.resourceName)]
+  return topics.flatMap(topic => (topic && !isDeposed(topic) ? topic : []))
 }
 
 export function sideOfAcl(sides: PrimarySides, acl: AclBinding): Side {
@@ -22,47 +27,17 @@ export function sideOfAcl(sides: PrimarySides, acl: AclBinding): Side {
   return topics.length > 0 ? sideOf(topics) : sides.ofLink
 }
 
-export interface DirectionFacts {
+export interface RoundSides {
   /** From before the source's ACLs were read. A cluster that was still the standby then may have outdated ones. */
   readonly before: PrimarySides
   readonly sides: PrimarySides
-  /** True if both clusters have had the entry. */
-  readonly wasCommon: (acl: AclBinding) => boolean
 }
 
-/** True if the peer has been the entry's primary throughout the round. */
-export const isPeers = ({ before, sides }: DirectionFacts, acl: AclBinding): boolean =>
-  sides.peer !== undefined && sideOfAcl(before, acl) === 'remote' && sideOfAcl(sides, acl) === 'remote'
-
-/**
- * The peer of a bidirectional link copies this cluster's ACLs, so an entry that only the peer has may be the copy of a
- * revoked one. The source of a one-way link has no such copies, and its new entries still arrive after a stop.
- */
-export function aclDirection(
-  { before, sides, wasCommon }: DirectionFacts,
-  isNew: (acl: AclBinding) => boolean,
-): AclDirection {
-  return (change, acl) => {
-    const side = sideOfAcl(sides, acl)
-    const withheld = (reason: string): WithheldChange => {
-      const topic = [...topicsOf(sides, acl), ...sides.topics].find(({ primary }) => primary === 'local')?.name ?? ''
-      return { change, acl, topic, reason }
-    }
-    if (sides.peer && (side === 'local' || sideOfAcl(before, acl) === 'local'))
-      return { change, acl, topic: '', reason: 'This cluster is its primary.', isUnlisted: true }
-    const isRemote = side === 'remote' && sideOfAcl(before, acl) !== 'both'
-    if (change === 'DELETE' || isRemote || (side === 'none' && !sides.peer)) return undefined
-    if (wasCommon(acl))
-      return withheld(
-        'It was deleted on this cluster or its creation has failed, and the source is not its only primary.',
-      )
-    if (sides.peer && !isDeny(acl) && topicsOf(sides, acl).length > 0)
-      return withheld('Each cluster is the primary of some of its topics. Create or delete it on both clusters.')
-    // The peer must see its own entry before the copy exists. After a revocation, it would take the copy for a new grant.
-    if (sides.peer && side === 'both' && !isDeny(acl) && isNew(acl))
-      return { ...withheld('It waits for the next round.'), isUnlisted: true }
-    return undefined
-  }
+/** The source of a one-way link has no copies of this cluster's entries, so its new ones still arrive after a stop. */
+export function primaryOf({ before, sides }: RoundSides, acl: AclBinding): AclState['primary'] {
+  const [earlier, now] = [sideOfAcl(before, acl), sideOfAcl(sides, acl)]
+  if (sides.peer && (earlier === 'local' || now === 'local')) return 'local'
+  return (now === 'remote' && earlier !== 'both') || (now === 'none' && !sides.peer) ? 'remote' : 'shared'
 }
 
 /**

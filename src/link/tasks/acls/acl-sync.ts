@@ -1,4 +1,4 @@
-/** AclSync: copies the source's ACLs to this cluster, and deletes those that it owns when the source drops them. */
+/** AclSync: reads the ACLs of both clusters, and makes the changes that the rules in `acl-rules.ts` ask for. */
 
 import { isCidr } from '../../../core/cidr.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
@@ -9,28 +9,22 @@ import { aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
-import { sharedSelection } from '../../remote/topics/shared-selection.ts'
 import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { aclDirection, type DirectionFacts, isPeers, servesOtherTopics, sideOfAcl } from './acl-direction.ts'
+import { sideOfAcl } from './acl-direction.ts'
+import { coveringAmong } from './acl-patterns.ts'
 import type { AclRefusals } from './acl-refusals.ts'
-import { aclsInScope } from './acl-scope.ts'
+import { narrowingOf, scopedAcls } from './acl-scope.ts'
+import { type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
-import { forgetCommon, lockstepPrincipals, portions, recordCommon, wasCommonAcl } from './known-acls.ts'
-import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
+import { forgetCommon, lockstepPrincipals, portions, recordCommon } from './known-acls.ts'
+import { linkScope } from './link-scope.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
-import {
-  type AclDirection,
-  type WithheldChange,
-  type WithheldChanges,
-  withheldCreations,
-  withheldDeletions,
-} from './withheld-changes.ts'
 
 /** Entries of the previous round, as `aclText`. */
 export interface LastRound {
@@ -78,37 +72,39 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
   const fenceAtSource = await parts.fencesAtSource(there.acls)
-  const isInScope = await scopeOf(parts, there.acls)
-  const here = await destinationAcls(parts, there.acls.filter(isInScope))
-  if (here.kind === 'security-disabled')
-    return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const cutover = parts.desired.link(parts.linkId)?.cutover
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
   const unfenced = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource)
-  const facts = { before, sides: parts.sides(), wasCommon: (acl: AclBinding) => wasCommonAcl(parts, acl) }
+  const inScope = await scopeOf(parts, unfenced)
+  const here = await destinationAcls(parts, inScope)
+  if (here.kind === 'security-disabled')
+    return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
   const present = new Set(here.acls.map(aclText))
   const last = { ...parts.lastRound }
   const isNew = (acl: AclBinding): boolean => !last.there.has(aclText(acl))
   const inFlight = inFlightAcls(parts, present)
-  Object.assign(parts.lastRound, { there: new Set(there.acls.map(aclText)), here: new Set(present), inFlight })
+  const seen = new Set([...there.acls, ...inScope].map(aclText))
+  Object.assign(parts.lastRound, { there: seen, here: new Set(present), inFlight })
+  const facts = { before, there: there.acls, here, isNew, lockstepPrincipals: lockstepPrincipals(here.acls) }
+  const sides = parts.sides()
+  const verdicts = new AclVerdicts(parts, { ...facts, sides })
   const isHere = (acl: AclBinding): boolean =>
-    present.has(aclText(acl)) || (last.here.has(aclText(acl)) && sideOfAcl(facts.sides, acl) === 'both')
+    verdicts.isHere(acl) || (last.here.has(aclText(acl)) && sideOfAcl(sides, acl) === 'both')
   // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
   const mayBeFence = (acl: AclBinding): boolean =>
     (isDeny(acl) || acl.principal === 'User:*') && parts.mayBeUnpublishedFence(acl, isNew(acl))
   await recordCommon(
     parts,
-    unfenced.filter(acl => isHere(acl) && isInScope(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
+    inScope.filter(acl => isHere(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
   )
-  await followDeletions(parts, facts, { there: there.acls, here: here.acls })
+  await followDeletions(parts, verdicts)
   return await reconcile(parts, {
-    atSource: unfenced.filter(acl => isInScope(acl) && !parts.mayBeUnpublishedFence(acl, isNew(acl))),
+    atSource: inScope.filter(acl => !parts.mayBeUnpublishedFence(acl, isNew(acl))),
     present,
-    direction: aclDirection({ ...facts, sides: parts.sides() }, isNew),
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
-    // The states are read after the source's ACLs, so every stop that preceded a change at the source is known.
-    access: new StoppedMirrorAccess(stoppedMirrors(parts, parts.linkId), here),
+    // A stop may have been requested while the records were written.
+    verdicts: new AclVerdicts(parts, { ...facts, sides: parts.sides() }),
   })
 }
 
@@ -131,40 +127,28 @@ function isOriginal({ desired, destination, linkId, filters }: AclSyncParts, acl
   return !mayBeFence && isAclSelected(filters, acl) && !desired.ownsAcl(linkId, acl)
 }
 
-/**
- * A former primary has the entries that its administrator created. The link takes one over once the new primary has
- * deleted its copy, or the next switch would undo that revocation.
- */
-async function followDeletions(
-  parts: AclSyncParts,
-  facts: DirectionFacts,
-  { there, here }: Record<'there' | 'here', readonly AclBinding[]>,
-): Promise<void> {
-  const deleted = without(parts.desired.commonAcls(parts.linkId), there)
-  if (deleted.length === 0) return
-  const onNeither = without(deleted, here)
+/** A former primary has the entries that its administrator created. The link takes one over in order to delete it. */
+async function followDeletions(parts: AclSyncParts, verdicts: AclVerdicts): Promise<void> {
+  const onNeither = parts.desired
+    .commonAcls(parts.linkId)
+    .filter(acl => !verdicts.isThere(acl) && !verdicts.isHere(acl))
   await forgetCommon(parts, onNeither)
-  const spared = lockstepPrincipals(here)
-  const isLocal = servesOtherTopics(parts, facts.sides, here)
-  const revoked = without(deleted, onNeither).filter(
-    acl => isPeers(facts, acl) && isOriginal(parts, acl) && !spared.has(acl.principal) && !isLocal(acl),
-  )
-  for (const portion of portions(revoked)) await own(parts, portion)
+  const revoked = verdicts.originals().flatMap(({ action, acl }) => (action === 'delete' ? acl : []))
+  for (const portion of portions(revoked.filter(acl => isOriginal(parts, acl)))) await own(parts, portion)
 }
 
-/** An entry that the link owns stays in scope, so that a narrower selection revokes nothing. */
-async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<(acl: AclBinding) => boolean> {
+/** What the source's entries mean for this cluster. A copy stays in scope, so that a narrower selection revokes nothing. */
+async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promise<readonly AclBinding[]> {
   const { configs, desired, linkId, source } = parts
-  if (configs.must('acl.sync.scope') === 'ALL') return () => true
+  if (configs.must('acl.sync.scope') === 'ALL') return acls
   const users = await source.admin.ownUserNames()
-  const sides = parts.sides()
-  const { inherited } = sharedSelection(configs, () => sides)
-  // The primary's half needs the same scope as the standby's, to record the entries that both clusters have.
-  const ofPeer = sides.ofLink === 'local' ? sides.topics.map(({ name }) => name) : []
-  const mirrored = [...desired.mirrorsOf(linkId).map(({ sourceTopic }) => sourceTopic), ...ofPeer]
-  const scope = { configs, mirrored, users, inherited: sides.ofLink === 'local' ? sides.peerSelection : inherited }
-  const inScope = new Set([...aclsInScope(acls, scope)].map(aclText))
-  return acl => inScope.has(aclText(acl)) || desired.ownsAcl(linkId, acl)
+  const selection = linkScope(parts, parts.sides())
+  const atSource = new Set(acls.map(aclText))
+  const covering = coveringAmong(acls.filter(narrowingOf(selection)))
+  const copied = desired.ownedAcls(linkId).filter(acl => atSource.has(aclText(acl)) || covering(acl).length > 0)
+  const { entries, tooWide } = scopedAcls(acls, { ...selection, users, copied })
+  const found = [...entries, ...tooWide]
+  return [...found, ...without(copied, found)]
 }
 
 /**
@@ -193,16 +177,16 @@ interface Comparison {
   /** True if this cluster would not enforce the entry. */
   readonly isIgnored: (acl: AclBinding) => boolean
   readonly allowsIfNoAcl: boolean
-  readonly access: StoppedMirrorAccess
-  readonly direction: AclDirection
+  readonly verdicts: AclVerdicts
 }
 
 /** A DENY is created before the ALLOW entries that it limits and deleted after them, so no step widens access. */
 async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<TaskError[]> {
-  const { atSource, present, isIgnored, access, direction } = comparison
+  const { atSource, present, isIgnored, verdicts } = comparison
+  const { access } = verdicts
   const wanted = atSource.filter(acl => isAclSelected(parts.filters, acl))
   const absent = wanted.filter(acl => !present.has(aclText(acl)))
-  const creations = withheldCreations(access, absent, direction)
+  const creations = verdicts.creations(absent).filter(({ action }) => action !== 'copy')
   await giveUp(parts, creations)
   const selected = except(wanted, creations)
   const ignored = selected.filter(isIgnored)
@@ -221,10 +205,10 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const { surplus, deletions, substitutes } = planDeletions(gone(parts, keep), creations, comparison)
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
   await deleteSurplus(parts, surplus)
-  reportWithheld(
-    parts,
-    parts.sides().isPrimary ? [] : [...creations, ...deletions].filter(({ isUnlisted }) => !isUnlisted),
-  )
+  // The standby of a primary removes the differences itself.
+  const undone = parts.sides().isPrimary ? [] : [...creations, ...deletions]
+  const listed = undone.filter(({ action, fails }) => action === 'withhold' && fails !== 'ACL_TOO_WIDE')
+  reportWithheld(parts, [...listed, ...verdicts.wideCopies()])
 
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]
   parts.refusals.keep([...missing, ...surplus])
@@ -240,7 +224,7 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
  * Disowns the entries that were deleted here, and records them so that they do not count as new afterwards. It deletes
  * none, because the operator may have created one again since the listing.
  */
-async function giveUp(parts: AclSyncParts, creations: readonly WithheldChange[]): Promise<void> {
+async function giveUp(parts: AclSyncParts, creations: readonly AclVerdict[]): Promise<void> {
   const owned = creations.map(({ acl }) => acl).filter(acl => parts.desired.ownsAcl(parts.linkId, acl))
   await recordCommon(parts, owned)
   for (const portion of portions(owned.filter(acl => !isInFlight(parts, acl)))) {
@@ -250,7 +234,7 @@ async function giveUp(parts: AclSyncParts, creations: readonly WithheldChange[])
 }
 
 /** The entries that none of the changes affects. */
-const except = (acls: readonly AclBinding[], changes: readonly WithheldChange[]): AclBinding[] =>
+const except = (acls: readonly AclBinding[], changes: readonly AclVerdict[]): AclBinding[] =>
   without(
     acls,
     changes.map(({ acl }) => acl),
@@ -263,21 +247,22 @@ function without(acls: readonly AclBinding[], others: readonly AclBinding[]): Ac
 
 interface DeletionPlan {
   readonly surplus: readonly AclBinding[]
-  readonly deletions: readonly WithheldChange[]
+  readonly deletions: readonly AclVerdict[]
   /** Placeholders that keep a resource closed when it loses its old ACLs while its new ones are withheld. */
   readonly substitutes: readonly AclBinding[]
 }
 
 function planDeletions(
   unwanted: readonly AclBinding[],
-  creations: readonly WithheldChange[],
-  { present, access, direction, allowsIfNoAcl }: Comparison,
+  creations: readonly AclVerdict[],
+  { present, verdicts, allowsIfNoAcl }: Comparison,
 ): DeletionPlan {
+  const { access } = verdicts
   const existing = unwanted.filter(acl => present.has(aclText(acl)))
   const enforced = existing.filter(acl => !isPlaceholder(acl))
-  const deletions = withheldDeletions(access, enforced, creations, direction)
+  const deletions = verdicts.deletions(enforced, creations).filter(({ action }) => action !== 'delete')
   const substitutes = except(existing, deletions)
-    .filter(old => allowsIfNoAcl && creations.some(({ acl }) => sharesResource(acl, old)))
+    .filter(old => allowsIfNoAcl && creations.some(({ acl, rule }) => rule !== 'covered' && sharesResource(acl, old)))
     .map(placeholderOf)
     .filter(acl => access.closedBy(acl) === undefined)
   return { surplus: without(except(unwanted, deletions), substitutes), deletions, substitutes }
@@ -294,12 +279,12 @@ async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]
 }
 
 /** A withheld change is no task error, because revoking access at the old source is a normal step of a migration. */
-function reportWithheld({ withheldChanges, logger }: AclSyncParts, changes: readonly WithheldChange[]): void {
+function reportWithheld({ withheldChanges, logger }: AclSyncParts, changes: readonly AclVerdict[]): void {
   const known = new Set(withheldChanges.latest?.map(({ acl }) => aclText(acl)))
   const added = changes.find(({ acl }) => !known.has(aclText(acl)))
   withheldChanges.latest = changes
   if (added)
-    logger.warn('withholding ACL changes that affect writable topics; lockstep acl list shows them', {
+    logger.warn('withholding ACL changes; lockstep acl list shows them', {
       count: changes.length,
       first: `${added.change} ${formatAcl(added.acl)}`,
     })

@@ -21,9 +21,6 @@ export function* portions(acls: readonly AclBinding[]): Generator<AclBinding[]> 
   for (let from = 0; from < acls.length; from += AT_ONCE) yield acls.slice(from, from + AT_ONCE)
 }
 
-export const wasCommonAcl = ({ desired, linkId }: Omit<Parts, 'linkChanges'>, acl: AclBinding): boolean =>
-  desired.ownsAcl(linkId, acl) || desired.isCommonAcl(linkId, acl)
-
 export async function recordCommon(
   { desired, linkChanges, linkId }: Parts,
   acls: readonly AclBinding[],

@@ -29,7 +29,10 @@ export class StoppedMirrorAccess {
   /** For each principal that has access to a stopped mirror, one such topic. */
   readonly #users = new Map<string, string>()
 
-  constructor(stopped: readonly StoppedMirror[], here: { acls: readonly AclBinding[]; allowsIfNoAcl?: true }) {
+  constructor(
+    stopped: readonly StoppedMirror[],
+    here: { acls: readonly AclBinding[]; allowsIfNoAcl?: boolean | undefined },
+  ) {
     const topics = stopped.map(({ topic }) => topic).sort()
     const pending = new Set(stopped.filter(({ isPending }) => isPending).map(({ topic }) => topic))
     const acls = topics.length === 0 ? [] : here.acls

@@ -87,7 +87,11 @@ export class Plan {
           'consumer.offset.sync.ms': '3000',
           'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
         }),
-        ...(this.has('aclSync') && { 'acl.sync.enable': 'true', 'acl.filters': JSON.stringify({ aclFilters }) }),
+        ...(this.has('aclSync') && {
+          'acl.sync.enable': 'true',
+          'acl.sync.scope': 'ALL',
+          'acl.filters': JSON.stringify({ aclFilters }),
+        }),
       }),
     )
   }

@@ -1,0 +1,219 @@
+/** Derives the state of each ACL from both clusters and the link's records, and looks up its rule in `acl-rules.ts`. */
+import type { Uuid } from '../../../core/uuid.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import { aclText, formatAcl } from '../../ports/acl-names.ts'
+import type { AclBinding } from '../../ports/index.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import { isDeposed, primaryOf, type RoundSides, servesOtherTopics, topicsOf } from './acl-direction.ts'
+import { coveringAmong } from './acl-patterns.ts'
+import { ACL_RULES, type AclRule, type AclRuleName, type AclState, ruleFor } from './acl-rules.ts'
+import { type Narrowing, narrowingOf } from './acl-scope.ts'
+import { linkScope } from './link-scope.ts'
+import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
+import { stoppedMirrors } from './stopped-mirrors.ts'
+import { isDeny, isPlaceholder, limits } from './withheld-acls.ts'
+
+export interface AclVerdict extends Omit<AclRule, 'when'> {
+  readonly change: 'CREATE' | 'DELETE'
+  readonly acl: AclBinding
+  readonly rule: AclRuleName
+  readonly isPresumed: boolean
+  /** One of the writable topics that a change is withheld for. May be empty. */
+  readonly topic: string
+  /** Why the change is withheld. */
+  readonly reason: string
+}
+
+/** The result of a link's last round on this node. It is not stored, because every round derives it again. */
+export interface WithheldChanges {
+  /** Undefined until this node, as the link coordinator, has read the source's ACLs. */
+  latest: readonly AclVerdict[] | undefined
+}
+
+export interface VerdictParts extends Pick<EngineParts, 'desired' | 'destination'> {
+  readonly linkId: Uuid
+  readonly configs: LinkConfigs
+}
+
+export interface AclFacts extends RoundSides {
+  readonly there: readonly AclBinding[]
+  readonly here: { readonly acls: readonly AclBinding[]; readonly allowsIfNoAcl?: boolean | undefined }
+  readonly lockstepPrincipals: ReadonlySet<string>
+  readonly isNew?: (acl: AclBinding) => boolean
+}
+
+const ALLOW = 3
+
+const DELETED_HERE =
+  'It was deleted on this cluster or its creation has failed, and the source is not its only primary.'
+const TOO_WIDE = "The link has copied it earlier, but it grants access outside the link's selection."
+
+function reasonOf(rule: AclRuleName, topic: string, cause: AclVerdict | undefined): string {
+  switch (rule) {
+    case 'denyOfStopped':
+    case 'copyOfStopped':
+    case 'copyAfterMigration':
+    case 'copyInUse':
+      return `It could reduce access to the stopped mirror "${topic}".`
+    case 'notNarrowed':
+      return "It would grant access outside the link's selection, and cannot be narrowed. Grant the application its own names or prefix."
+    case 'deletedCopy':
+    case 'deletedHere':
+      return DELETED_HERE
+    case 'splitTopics':
+      return 'Each cluster is the primary of some of its topics. Create or delete it on both clusters.'
+    case 'firstAcl':
+      return `It would be the first ACL on an open resource, and could lock out clients of the stopped mirror "${topic}".`
+    case 'wideCopy':
+    case 'wideCopyAtPrimary':
+      return TOO_WIDE
+    default:
+      return cause
+        ? `It would grant too much while the ${cause.change === 'CREATE' ? 'creation' : 'deletion'} of ${formatAcl(cause.acl)} is withheld.`
+        : ''
+  }
+}
+
+/** A snapshot. Create it after the source's ACLs are read, so that every stop that preceded a change there is known. */
+export class AclVerdicts {
+  readonly access: StoppedMirrorAccess
+  readonly narrowed: Narrowing
+  /** The wider entries of this cluster that include the entry, and that the link has not created. */
+  readonly coveringHere: (acl: AclBinding) => AclBinding[]
+  readonly #coveringThere: (acl: AclBinding) => AclBinding[]
+  readonly #parts: VerdictParts
+  readonly #facts: AclFacts
+  readonly #here: ReadonlySet<string>
+  readonly #there: ReadonlySet<string>
+  readonly #servesOthers: (acl: AclBinding) => boolean
+
+  constructor(parts: VerdictParts, facts: AclFacts) {
+    const { desired, linkId, configs } = parts
+    const { sides, here, there } = facts
+    this.#parts = parts
+    this.#facts = facts
+    this.#here = new Set(here.acls.map(aclText))
+    this.#there = new Set(there.map(aclText))
+    this.narrowed = configs.must('acl.sync.scope') === 'ALL' ? () => undefined : narrowingOf(linkScope(parts, sides))
+    this.coveringHere = coveringAmong(here.acls.filter(acl => this.narrowed(acl) && !desired.ownsAcl(linkId, acl)))
+    this.#coveringThere = coveringAmong(there.filter(this.narrowed))
+    this.#servesOthers = servesOtherTopics(parts, sides, here.acls)
+    const isFollowing = (topic: string): boolean => sides.isStandby && isDeposed(sides.topic(topic))
+    const stopped = stoppedMirrors(parts, linkId).filter(({ topic }) => !isFollowing(topic))
+    this.access = new StoppedMirrorAccess(stopped, here)
+  }
+
+  /** True if the cluster has the entry itself, or a wider one that the link narrows to it. */
+  isHere = (acl: AclBinding): boolean => this.#here.has(aclText(acl)) || this.coveringHere(acl).length > 0
+  isThere = (acl: AclBinding): boolean => this.#there.has(aclText(acl)) || this.#coveringThere(acl).length > 0
+
+  /** `missing`: the entries that the source has and this cluster lacks. DENY entries come first in the result. */
+  creations(missing: readonly AclBinding[]): AclVerdict[] {
+    const denies = missing.filter(isDeny).map(acl => this.#judge('source', acl))
+    const absent = denies.filter(({ action, rule }) => action !== 'copy' && rule !== 'covered')
+    const causeOf = (acl: AclBinding) => absent.find(deny => limits(deny.acl, acl))
+    const allows = missing.filter(acl => !isDeny(acl)).map(acl => this.#judge('source', acl, { cause: causeOf(acl) }))
+    return [...denies, ...allows]
+  }
+
+  /**
+   * `surplus`: the link's own entries that the source lacks. `undone`: the creations that are withheld. ALLOW entries
+   * come first in the result.
+   */
+  deletions(surplus: readonly AclBinding[], undone: readonly AclVerdict[] = []): AclVerdict[] {
+    const record = 'owned'
+    const allows = surplus.filter(acl => !isDeny(acl)).map(acl => this.#judge('here', acl, { record }))
+    const causes = [
+      ...allows.filter(({ action }) => action !== 'delete'),
+      ...(surplus.some(isDeny) ? this.originals() : []).filter(
+        ({ acl, action }) => !isDeny(acl) && action === 'report',
+      ),
+      ...undone.filter(({ acl, rule }) => isDeny(acl) && rule !== 'covered'),
+    ]
+    // A DENY stays while it limits an ALLOW that stays, or while the DENY that replaces it is withheld.
+    const causeOf = (deny: AclBinding) => causes.find(({ acl }) => limits(deny, { ...acl, permissionType: ALLOW }))
+    return [...allows, ...surplus.filter(isDeny).map(acl => this.#judge('here', acl, { record, cause: causeOf(acl) }))]
+  }
+
+  /**
+   * The entries that an administrator has created on this cluster, and that the source no longer has. `presumed` are
+   * those that the peer has presumably copied.
+   */
+  originals(presumed: readonly AclBinding[] = []): AclVerdict[] {
+    const { desired, linkId } = this.#parts
+    const common = desired.commonAcls(linkId).flatMap(acl => {
+      const parts = this.narrowed(acl)
+      return parts?.length ? parts : acl
+    })
+    const records = new Map([
+      ...presumed.map(acl => [aclText(acl), { acl, record: 'presumed' as const }] as const),
+      ...common.map(acl => [aclText(acl), { acl, record: 'common' as const }] as const),
+    ] as (readonly [string, { acl: AclBinding; record: AclState['record'] }])[])
+    return [...records.values()]
+      .filter(({ acl }) => !this.isThere(acl) && this.isHere(acl) && !desired.ownsAcl(linkId, acl))
+      .map(({ acl, record }) => this.#judge('here', acl, { record }))
+  }
+
+  /** The link's copies that reach beyond its selection. Each follows the creations that replace it. */
+  wideCopies(): AclVerdict[] {
+    const { desired, linkId } = this.#parts
+    return desired
+      .ownedAcls(linkId)
+      .filter(acl => this.narrowed(acl) && this.#here.has(aclText(acl)) && !isPlaceholder(acl))
+      .map(acl => this.#judge(this.isThere(acl) ? 'both' : 'here', acl))
+      .filter(({ fails }) => fails === 'ACL_TOO_WIDE')
+      .flatMap(verdict => {
+        const reason = `It replaces ${formatAcl(verdict.acl)} inside the link's selection.`
+        const missing = this.narrowed(verdict.acl)?.filter(acl => !this.isHere(acl)) ?? []
+        return [...missing.map((acl): AclVerdict => ({ ...verdict, change: 'CREATE', acl, reason })), verdict]
+      })
+  }
+
+  #recordOf(acl: AclBinding): AclState['record'] {
+    const { desired, linkId } = this.#parts
+    if (desired.ownsAcl(linkId, acl)) return 'owned'
+    return desired.isCommonAcl(linkId, acl) ? 'common' : 'none'
+  }
+
+  #judge(
+    at: AclState['at'],
+    acl: AclBinding,
+    { record = this.#recordOf(acl), cause }: { record?: AclState['record']; cause?: AclVerdict | undefined } = {},
+  ): AclVerdict {
+    const { sides, isNew, lockstepPrincipals } = this.#facts
+    const reduces = isDeny(acl) === (at === 'source')
+    const harmed = reduces ? this.access.governedBy(acl) : undefined
+    const closed = at === 'source' ? this.access.closedBy(acl) : undefined
+    const topics = topicsOf(sides, acl)
+    const rule = ruleFor({
+      at,
+      isDeny: isDeny(acl),
+      record,
+      primary: primaryOf(this.#facts, acl),
+      hasPeer: sides.peer !== undefined,
+      isOnTopics: topics.length > 0,
+      isNew: isNew?.(acl) === true,
+      isTooWide: this.narrowed(acl) !== undefined,
+      isCovered: this.coveringHere(acl).length > 0 && !this.#here.has(aclText(acl)),
+      isOfLockstep: lockstepPrincipals.has(acl.principal),
+      servesOthers: at === 'here' && record === 'common' && this.#servesOthers(acl),
+      harmsStopped: harmed !== undefined,
+      closesOpen: closed !== undefined,
+      needsWithheld: cause !== undefined,
+    })
+    const { when, ...outcome }: AclRule = ACL_RULES[rule]
+    const isWithheld = outcome.action === 'withhold'
+    const writable = () => [...topics, ...sides.topics].find(({ primary }) => primary === 'local')?.name
+    const topic = isWithheld ? (harmed ?? cause?.topic ?? closed ?? writable() ?? '') : ''
+    const reason = isWithheld ? reasonOf(rule, topic, cause) : ''
+    return {
+      ...outcome,
+      change: at === 'source' ? 'CREATE' : 'DELETE',
+      acl,
+      rule,
+      isPresumed: record === 'presumed',
+      topic,
+      reason,
+    }
+  }
+}

@@ -1,0 +1,20 @@
+/** What a running link selects, for the scope of its ACL sync. */
+import type { Uuid } from '../../../core/uuid.ts'
+import type { LinkConfigs } from '../../config/link-configs.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
+import type { EngineParts } from '../engine-parts.ts'
+import type { AclSelection } from './acl-scope.ts'
+
+interface Parts extends Pick<EngineParts, 'desired'> {
+  readonly linkId: Uuid
+  readonly configs: LinkConfigs
+}
+
+/** Both halves of a link have the same scope, or they would not agree on the entries that both clusters have had. */
+export const linkScope = ({ desired, linkId, configs }: Parts, sides: PrimarySides): AclSelection => ({
+  configs,
+  mirrored: [
+    ...new Set([...desired.mirrorsOf(linkId).map(one => one.sourceTopic), ...sides.topics.map(({ name }) => name)]),
+  ],
+  inherited: sides.peerSelection,
+})

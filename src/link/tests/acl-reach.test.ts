@@ -1,0 +1,119 @@
+/** ACL sync never widens access, and never destroys it on a guess. The east is the first primary. */
+import { deepEqual, equal, match } from 'node:assert/strict'
+import { test } from 'node:test'
+import { aclsOf, createAcls, deleteAcls, hasAcl, parse } from '../fakes/acl-notation.ts'
+import { ALL, linked, REVERSE } from '../fakes/linked-pair.ts'
+import type { PeerCluster } from '../fakes/peer-clusters.ts'
+import { STANDBY_HALF } from '../fakes/planned-halves.ts'
+import { responded, runAction } from '../fakes/reversed-peers.ts'
+import { aclText } from '../ports/acl-names.ts'
+
+function assertAclsOf(user: string, { cluster }: PeerCluster, expected: readonly string[]): void {
+  const found = aclsOf(cluster).filter(({ principal }) => principal === `User:${user}`)
+  deepEqual(found.map(aclText).sort(), expected.map(parse).map(aclText).sort())
+}
+
+const listed = ({ engine }: PeerCluster): string[] | undefined =>
+  engine.listWithheldAclChanges('twin')?.map(({ change, acl }) => `${change} ${acl.principal} ${acl.resourceName}`)
+
+const configure = ({ engine }: PeerCluster, name: string, value: string): Promise<unknown> =>
+  engine.alterLinkConfigs('twin', [{ name, operation: 'SET', value }], { validateOnly: false })
+
+test('a wildcard is narrowed in both directions, and its revocation is not undone by a copy of the copy', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const wide = ['ALLOW report READ TOPIC *', 'DENY report READ TOPIC s*']
+  createAcls(east, ...wide)
+  await pair.sync()
+  assertAclsOf('report', west, ['ALLOW report READ TOPIC shop.*', 'DENY report READ TOPIC shop.*'])
+  await pair.act(west, REVERSE)
+  createAcls(west, 'ALLOW audit READ TOPIC *')
+  await pair.sync()
+  assertAclsOf('audit', east, ['ALLOW audit READ TOPIC shop.*'])
+  assertAclsOf('report', east, wide)
+  await pair.act(east, REVERSE)
+  deleteAcls(east, ...wide)
+  await pair.sync()
+  for (const side of [east, west]) assertAclsOf('report', side, [])
+})
+
+test('a link without a scope grants nothing outside its selection either', async t => {
+  const { 'acl.sync.scope': _, ...westHalf } = STANDBY_HALF
+  const pair = await linked(t, { westHalf, isOneWay: true })
+  createAcls(pair.east, 'ALLOW report READ TOPIC *', 'ALLOW report READ TOPIC hr.salaries')
+  await pair.sync()
+  assertAclsOf('report', pair.west, ['ALLOW report READ TOPIC shop.*'])
+})
+
+test('a wildcard that cannot be narrowed is withheld, and the comparison reports the loss', async t => {
+  const pair = await linked(t, { isOneWay: true })
+  const wildcard = 'ALLOW bob WRITE TRANSACTIONAL_ID *'
+  createAcls(pair.east, wildcard)
+  await pair.sync()
+  deepEqual([hasAcl(pair.west, wildcard), listed(pair.west)], [false, ['CREATE User:bob *']])
+  match(await pair.warnings(pair.west, 'ACCESS_LOST'), /User:bob loses Write on the transactional id \*/)
+  createAcls(pair.west, wildcard)
+  deepEqual([listed(pair.west), await pair.warnings(pair.west, 'ACCESS_LOST')], [[], ''])
+})
+
+test('a narrowed wildcard on groups is no loss of access', async t => {
+  const groupFilters = [{ name: 'billing', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  const westHalf = { ...STANDBY_HALF, 'consumer.offset.group.filters': JSON.stringify({ groupFilters }) }
+  const pair = await linked(t, { westHalf, isOneWay: true })
+  createAcls(pair.east, 'ALLOW cy READ GROUP *')
+  await pair.sync()
+  assertAclsOf('cy', pair.west, ['ALLOW cy READ TOPIC shop.*', 'ALLOW cy READ GROUP billing'])
+  equal(await pair.warnings(pair.west, 'ACCESS_LOST'), '')
+})
+
+for (const times of [0, 1])
+  test(`after ${times} switches, a wider copy from earlier is reported, and its commands lock out no client`, async t => {
+    const pair = await linked(t, { westHalf: { ...STANDBY_HALF, 'acl.sync.scope': 'ALL' } })
+    const { east, west } = pair
+    const [wide, narrow] = ['ALLOW report READ TOPIC *', 'ALLOW report READ TOPIC shop.*']
+    createAcls(east, wide)
+    await pair.sync()
+    deepEqual([hasAcl(west, wide), listed(west), await pair.warnings(west, 'ACL_TOO_WIDE')], [true, [], ''])
+    if (times > 0) await pair.act(west, REVERSE)
+    await configure(west, 'acl.sync.scope', 'SELECTION')
+    await pair.sync()
+    deepEqual(listed(west), [...(times > 0 ? ['CREATE User:report shop.'] : []), 'DELETE User:report *'])
+    if (times === 0)
+      match(await pair.warnings(west, 'ACL_TOO_WIDE'), /ALLOW READ for User:report from \* on TOPIC '\*'/)
+    createAcls(west, narrow)
+    deleteAcls(west, wide)
+    await pair.sync()
+    assertAclsOf('report', west, [narrow])
+    assertAclsOf('report', east, [wide])
+    deepEqual([listed(west), await pair.warnings(times > 0 ? east : west, 'ACCESS_REVOKED')], [[], ''])
+  })
+
+test('a reverse that would undo a revocation runs once the request accepts that', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  createAcls(east, 'ALLOW report READ TOPIC *')
+  await pair.act(west, REVERSE)
+  deleteAcls(west, 'ALLOW report READ TOPIC shop.*')
+  match((await responded(pair, runAction(east, REVERSE, ALL)))?.errorMessage ?? '', /--accept ACCESS_REVOKED/)
+  await pair.act(east, REVERSE, { ...ALL, accept: ['ACCESS_REVOKED'] })
+  equal(east.isWritable('shop.a'), true)
+})
+
+for (const times of [0, 2])
+  test(`after ${times} switches, a user that is revoked with its topic after a failover does not return`, async t => {
+    const pair = await linked(t)
+    const { east, west } = pair
+    const revoked = ['ALLOW bob ALL TOPIC shop.b', 'ALLOW bob READ GROUP stock']
+    createAcls(east, ...revoked)
+    for (const side of [west, east].slice(0, times)) await pair.act(side, REVERSE)
+    await pair.sync()
+    east.process.kill()
+    await pair.act(west, 'failover')
+    deleteAcls(west, ...revoked)
+    west.cluster.deleteTopic('shop.b')
+    await east.start()
+    await pair.sync()
+    await pair.act(east, 'truncate-and-restore', { selection: { names: ['shop.a'] } })
+    await pair.act(east, REVERSE, { selection: { names: ['shop.a'] } })
+    for (const side of [east, west]) assertAclsOf('bob', side, [])
+  })
