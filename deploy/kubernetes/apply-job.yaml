@@ -80,7 +80,9 @@ spec:
                 fieldRef:
                   fieldPath: metadata.namespace
             - name: LOCKSTEP_URL
-              value: http://lockstep-0.lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
+              value: https://lockstep-0.lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
+            - name: LOCKSTEP_CA
+              value: /etc/lockstep-tls/ca.crt
           envFrom:
             - secretRef:
                 name: lockstep-apply
@@ -92,7 +94,16 @@ spec:
             - name: links
               mountPath: /etc/lockstep-apply
               readOnly: true
+            - name: ca
+              mountPath: /etc/lockstep-tls
+              readOnly: true
       volumes:
         - name: links
           configMap:
             name: lockstep-links
+        - name: ca
+          secret:
+            secretName: lockstep-tls
+            items:
+              - key: ca.crt
+                path: ca.crt

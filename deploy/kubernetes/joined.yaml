@@ -1,7 +1,7 @@
 # Generated from the Helm chart and deploy/helm/manifests/joined.yaml (docs/reference/kubernetes.md).
 # Two Lockstep nodes that join an existing Kafka cluster as brokers 1000 and 1001 (docs/reference/joining.md). Needs Kubernetes 1.28.
 # If a Kafka broker or controller has had one of these ids, change the 100 in node.id=100$(POD_INDEX) before the first start.
-# REST passwords are sent unencrypted. The chart can enable HTTPS.
+# The secret lockstep-tls has the certificate of the REST API (docs/reference/kubernetes.md#without-helm).
 # Replace the cluster's id and the controllers' addresses. The secret lockstep has the files "users" (docs/reference/security.md) and
 # "secret.key", the same for all nodes: openssl rand -base64 32 > secret.key
 # kubectl create secret generic lockstep --from-file=users --from-file=secret.key
@@ -43,9 +43,12 @@ data:
     log.dirs=/var/lib/lockstep/data
     org.apache.kafka.sasl.oauthbearer.allowed.urls=
     process.roles=broker
-    rest.listeners=http://0.0.0.0:8090
+    rest.listeners=https://0.0.0.0:8090
     rest.metrics.without.login=true
     rest.users=/etc/lockstep-rest/users
+    ssl.keystore.certificate.chain=${file:/etc/lockstep-tls/tls.crt}
+    ssl.keystore.key=${file:/etc/lockstep-tls/tls.key}
+    ssl.truststore.location=/etc/lockstep-tls/ca.crt
 ---
 apiVersion: v1
 kind: Service
@@ -90,7 +93,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: 881fb7bb5ee2d5be5076396d7ee689e5d42d4877c758394b2200ba62b979c26e
+        checksum/config: 4571cd1dd4990eb8058a4181f24da042116712f5296ca41e3c28a3aa9133b148
     spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
@@ -128,7 +131,7 @@ spec:
             - --set
             - advertised.listeners=PLAINTEXT://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:9092
             - --set
-            - rest.advertised.listeners=http://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
+            - rest.advertised.listeners=https://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
           env:
             - name: POD_NAME
               valueFrom:
@@ -142,6 +145,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - name: NODE_EXTRA_CA_CERTS
+              value: /etc/lockstep-tls/ca.crt
           ports:
             - name: kafka
               containerPort: 9092
@@ -151,7 +156,7 @@ spec:
             httpGet:
               path: /healthz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 120
@@ -159,14 +164,14 @@ spec:
             httpGet:
               path: /readyz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
           livenessProbe:
             httpGet:
               path: /healthz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -188,6 +193,9 @@ spec:
             - name: secret
               mountPath: /etc/lockstep-secret
               readOnly: true
+            - name: tls
+              mountPath: /etc/lockstep-tls
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -204,6 +212,9 @@ spec:
               - key: secret.key
                 path: secret.key
             secretName: lockstep
+        - name: tls
+          secret:
+            secretName: lockstep-tls
   volumeClaimTemplates:
     - metadata:
         name: data

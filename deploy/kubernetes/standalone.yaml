@@ -1,6 +1,7 @@
 # Generated from the Helm chart and deploy/helm/manifests/standalone.yaml (docs/reference/kubernetes.md).
 # One standalone node, for example at an edge site.
-# REST passwords are sent unencrypted, and the secret key is on the data volume. The chart can change both.
+# Its Kafka listener authenticates no client, and the secret key is on the data volume. The chart can change both.
+# The secret lockstep-tls has the certificate of the REST API (docs/reference/kubernetes.md#without-helm).
 # The secret lockstep-rest has a file "users" (docs/reference/security.md): kubectl create secret generic lockstep-rest --from-file=users
 apiVersion: v1
 kind: ConfigMap
@@ -20,9 +21,12 @@ data:
     log.dirs=/var/lib/lockstep/data
     node.id=1
     org.apache.kafka.sasl.oauthbearer.allowed.urls=
-    rest.listeners=http://0.0.0.0:8090
+    rest.listeners=https://0.0.0.0:8090
     rest.metrics.without.login=true
     rest.users=/etc/lockstep-rest/users
+    ssl.keystore.certificate.chain=${file:/etc/lockstep-tls/tls.crt}
+    ssl.keystore.key=${file:/etc/lockstep-tls/tls.key}
+    ssl.truststore.location=/etc/lockstep-tls/ca.crt
 ---
 apiVersion: v1
 kind: Service
@@ -66,7 +70,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: 04fcf8583234c612ca5cde5f871f66156e0b075d156b77db5e85bb6030f30662
+        checksum/config: 79ec4f87fe14abcf334e636e9e61a303a851df0d40e4ab214db65d89018dd1e9
     spec:
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
@@ -95,7 +99,7 @@ spec:
             - --set
             - advertised.listeners=PLAINTEXT://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:9092
             - --set
-            - rest.advertised.listeners=http://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
+            - rest.advertised.listeners=https://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
           env:
             - name: POD_NAME
               valueFrom:
@@ -114,7 +118,7 @@ spec:
             httpGet:
               path: /healthz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 120
@@ -122,14 +126,14 @@ spec:
             httpGet:
               path: /readyz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
           livenessProbe:
             httpGet:
               path: /healthz
               port: rest
-              scheme: HTTP
+              scheme: HTTPS
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -148,6 +152,9 @@ spec:
             - name: rest-users
               mountPath: /etc/lockstep-rest
               readOnly: true
+            - name: tls
+              mountPath: /etc/lockstep-tls
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -158,6 +165,9 @@ spec:
               - key: users
                 path: users
             secretName: lockstep-rest
+        - name: tls
+          secret:
+            secretName: lockstep-tls
   volumeClaimTemplates:
     - metadata:
         name: data

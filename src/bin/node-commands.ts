@@ -97,7 +97,7 @@ export const RUN_NODES: readonly CommandRow[] = [
       },
       {
         flags: '--rest-keystore <file>',
-        text: "serve the REST API with TLS; the path of the PEM file with each host's private key and certificate chain",
+        text: "the path of the PEM file with each host's private key and certificate chain (default: a generated certificate, if other hosts must reach the nodes)",
         completes: 'files',
       },
       {
@@ -119,7 +119,7 @@ export const RUN_NODES: readonly CommandRow[] = [
       { flags: '--bandwidth <MB/s>', text: 'the rate of the line, for the estimates (default: 100)' },
       { flags: '--sample <time>', text: 'how long to observe the write rates (default: 5s)' },
       { flags: '--directory <path>', text: 'where to write the plan (default: lockstep-plan)', completes: 'files' },
-      { flags: '--force', text: 'replace an earlier plan there, except its secret key and users' },
+      { flags: '--force', text: 'replace an earlier plan there, except its secret key, users and certificates' },
       {
         flags: '--granted-for <mode>',
         text: 'passed by grants.sh: keep this mode and edited files, and report grants that had no effect',

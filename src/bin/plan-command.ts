@@ -26,6 +26,7 @@ import {
   type PlanRequest,
   purposes,
   type RestTls,
+  reachesNetwork,
 } from '../tools/plan/plan-request.ts'
 import { withCluster } from './open-cluster.ts'
 import { planData, printPlan } from './plan-report.ts'
@@ -142,6 +143,10 @@ function settingsOf(options: Options): Settings {
   if (sourceNodes.length > 0 && purpose === 'migration')
     throw new UsageError('--source-node needs --for disaster-recovery')
   if (mode === 'standalone' && nodes.length > 1) throw new UsageError('standalone mode has one node: give --node once')
+  if (mode === 'standalone' && reachesNetwork(sourceNodes) && !reachesNetwork(nodes))
+    throw new UsageError(
+      'the standalone node would listen only on loopback, where --source-node cannot reach it. Name its host in --node',
+    )
   const all = [...nodes, ...sourceNodes]
   if (new Set(all.map(node => `${node.host} ${node.restPort}`)).size < all.length)
     throw new UsageError('--node: nodes on one host need different ports, as in host:8090,host:8190')

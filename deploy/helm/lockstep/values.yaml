@@ -1,4 +1,4 @@
-# Values of the Lockstep chart. Guide: docs/reference/kubernetes.md. The chart creates no Secret.
+# Values of the Lockstep chart. Guide: docs/reference/kubernetes.md.
 
 # standalone: one node that is a cluster of its own. joined: nodes that join a KRaft cluster as brokers.
 # client: nodes without volumes that write to a Kafka cluster through its client port.
@@ -78,7 +78,7 @@ listeners:
 
 tls:
   # A Secret with tls.key and tls.crt, for all TLS listeners and a joined node's connections to the cluster.
-  # They are read at startup.
+  # Empty: the chart generates a certificate for the REST API, and for a standalone node's internal listeners.
   existingSecret: ""
   # Entry with a PEM, PKCS12 or JKS key store to use instead, such as tls-combined.pem. Nodes reload it when it changes.
   keyStoreKey: ""
@@ -101,8 +101,8 @@ secretKey:
 
 rest:
   port: 8090
-  # Serves HTTPS with the certificate of tls.existingSecret.
-  tls: false
+  # Serves HTTPS with the certificate of tls.existingSecret, or a generated one. False sends passwords unencrypted.
+  tls: true
   # A Secret with the users file. Empty: SCRAM users, which needs authorizer.class.name in config.
   existingSecret: lockstep
   key: users

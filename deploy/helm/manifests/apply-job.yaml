@@ -3,6 +3,7 @@
 #   kubectl create secret generic lockstep-apply --from-literal=LOCKSTEP_USER=... --from-literal=LOCKSTEP_PASSWORD=...
 # The nodes resolve references, so mount the source's password in their pods, under /etc/lockstep-links.
 # A Job runs once. After a change: kubectl replace --force -f apply-job.yaml
+tls: { existingSecret: lockstep-tls }
 links:
   - name: west
     configs:

@@ -19,6 +19,7 @@ function lines(source: object, destination: object, more: Partial<Facts> = {}): 
     source: { ...cluster, ...selection, principal: 'User:link', ...source },
     destination: { ...cluster, principal: 'User:nodes', ...destination },
     request: { purpose: 'migration' },
+    nodes: [],
     choice: { mode: 'client' },
     syncsAcls: true,
     sourceAllowsEveryone: true,
@@ -71,4 +72,14 @@ test('the grants for the way back are not reported as access to revoke', () => {
   strictEqual(lines(source, { acls: ofWayBack }, standby as Partial<Facts>), '')
   const acls = [...ofWayBack, acl('ALLOW other READ TOPIC orders')]
   match(lines(source, { acls }, standby as Partial<Facts>), /^INFO User:other gains Read on the topic orders [^\n]*$/)
+})
+
+test("an open source's clients need grants at a standalone node that other hosts can reach", () => {
+  const linesAt = (host: string): string => {
+    const nodes = [{ host, restPort: 8090 }]
+    const plan = { request: { mode: 'standalone', nodes }, nodes, destination: undefined }
+    return lines({}, {}, plan as unknown as Partial<Facts>)
+  }
+  match(linesAt('edge'), /^WARNING .* no client to Read or Write\. .*\nkafka-acls --bootstrap-server edge:8091 /)
+  strictEqual(linesAt('127.0.0.1'), '')
 })

@@ -9,15 +9,24 @@ import { type AccessFacts, type AclBinding, unread } from '../../link/ports/inde
 import { withoutWriteBlocks } from '../../link/ports/write-block-acls.ts'
 import { aclsInScope, linkOnlyPrincipals } from '../../link/tasks/acls/acl-scope.ts'
 import { adminFileOf } from './files/grant-script.ts'
+import { destinationOf } from './files/runbook.ts'
+import { isSecuredStandalone } from './files/standalone-security.ts'
 import type { Plan } from './plan.ts'
 import { type ClusterScan, knownAcls } from './scan/cluster-scan.ts'
 
 type Facts = Pick<
   Plan,
-  'request' | 'source' | 'destination' | 'choice' | 'syncsAcls' | 'sourceAllowsEveryone' | 'destinationAllowsEveryone'
+  | 'request'
+  | 'nodes'
+  | 'source'
+  | 'destination'
+  | 'choice'
+  | 'syncsAcls'
+  | 'sourceAllowsEveryone'
+  | 'destinationAllowsEveryone'
 >
 
-/** The node of a plan without a destination has neither users nor an authorizer. */
+/** A standalone node on loopback has neither users nor an authorizer. */
 const STANDALONE: AccessFacts = {
   rules: { kind: 'no-authorizer' },
   scramUsers: new Map(),
@@ -38,12 +47,12 @@ export function accessFindings(plan: Facts): Finding[] {
   // Nodes in client mode use the destination's principal, and so does the way back in every mode.
   const isOwn = plan.choice.mode === 'client' || plan.request.purpose === 'disaster-recovery'
   const own = isOwn && destination?.principal ? [destination.principal] : []
-  const address = shellWord(destination?.access.bootstrapServers ?? '')
+  const address = shellWord(destinationOf(plan))
   const comparison = {
     source: factsOf(source, acls, plan.sourceAllowsEveryone, [...linkOnlyPrincipals(users, acls, false)]),
     destination: destination
       ? factsOf(destination, [...knownAcls(destination), ...synced], plan.destinationAllowsEveryone, own)
-      : STANDALONE,
+      : standaloneFacts(plan, [...synced]),
     resources: resourcesOf(plan),
     groupPrefix: '',
     // The operator can grant access while the link copies. The cutover refuses a lockout.
@@ -57,6 +66,9 @@ export function accessFindings(plan: Facts): Finding[] {
   ]
   return [...compareAccess(comparison).map(one => ({ ...one, subject: 'ACLs' })), ...unknown, ...byMessage(unmoved)]
 }
+
+const standaloneFacts = (plan: Facts, acls: readonly AclBinding[]): AccessFacts =>
+  isSecuredStandalone(plan) ? { ...STANDALONE, rules: { kind: 'acls', acls, allowsIfNoAcl: false } } : STANDALONE
 
 function factsOf(
   scan: ClusterScan,

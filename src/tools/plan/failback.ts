@@ -6,14 +6,13 @@ import { join } from 'node:path'
 import { AclResource } from '../../broker/metadata/authorizer.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { Grant } from '../../core/grant-options.ts'
-import { listed } from '../../core/listed.ts'
-import { type Finding, finding } from '../../core/vocabulary/findings.ts'
 import { coversName } from '../../link/ports/acl-names.ts'
-import { isLoopback } from '../../node/own-properties.ts'
 import { checkFiles } from './checks/check-files.ts'
+import { nodeTls } from './files/generated-certificate.ts'
 import type { Side } from './files/grant-script.ts'
-import { hasLoopbackRest, kafkaAddressOf, restUrlOf } from './files/node-properties.ts'
+import { kafkaAddressOf } from './files/node-properties.ts'
 import { openPlace } from './files/plan-place.ts'
+import { adminSecurity, isSecuredStandalone } from './files/standalone-security.ts'
 import type { CheckedPlan, Failback, Plan, PlanDraft } from './plan.ts'
 import { destinationGrants, sourceGrants, transactionGrants, withCanaryGrant } from './scan/missing-grants.ts'
 import type { SourceScan } from './scan/source-scan.ts'
@@ -46,7 +45,9 @@ async function swapped(plan: PlanDraft): Promise<PlanDraft> {
   const nodes =
     request.sourceNodes.length > 0 ? request.sourceNodes : [{ host: '127.0.0.1', restPort: nextRestPort(plan) }]
   // The default node listens on loopback, for which the operator has no certificate.
-  const restTls = request.sourceNodes.length > 0 ? request.restTls : undefined
+  const given = request.sourceNodes.length > 0 && !request.restTls?.isGenerated ? request.restTls : undefined
+  const wish = { ...request, directory, mode: 'client', nodes: request.sourceNodes, restTls: given } as const
+  const place = await openPlace(directory)
   // Before nodes in client mode make a topic a mirror again, they look for open transactions.
   const needsTransactions = destination !== undefined && plan.choice.mode === 'client'
   const [ofNodes, ofTransactions, ofLink] = await Promise.all([
@@ -56,8 +57,8 @@ async function swapped(plan: PlanDraft): Promise<PlanDraft> {
   ])
   return {
     ...plan,
-    request: { ...request, directory, nodes: request.sourceNodes, restTls },
-    place: await openPlace(directory),
+    request: { ...wish, restTls: await nodeTls(wish, place) },
+    place,
     source: standby,
     destination: source,
     choice: { mode: 'client', reason: 'It adds no broker to the source.' },
@@ -85,46 +86,24 @@ export function isClosed(
   )
 }
 
-/** A standalone node has no cluster id before its first start, and a plan leaves its listener open. */
-const standaloneFacts = ({ source, nodes: [node] }: PlanDraft): Pick<SourceScan, 'access' | 'clusterId'> => ({
-  clusterId: '',
-  access: {
-    ...source.access,
-    bootstrapServers: node ? kafkaAddressOf(node) : '',
-    security: new Map(),
-    file: undefined,
-  },
-})
+/** A standalone node has no cluster id before its first start. */
+function standaloneFacts(plan: PlanDraft): Pick<SourceScan, 'access' | 'clusterId'> {
+  const [node] = plan.nodes
+  return {
+    clusterId: '',
+    access: {
+      ...plan.source.access,
+      bootstrapServers: node ? kafkaAddressOf(node) : '',
+      security: isSecuredStandalone(plan) ? adminSecurity(plan) : new Map(),
+      file: undefined,
+    },
+  }
+}
 
 /** The plan with the grants that either direction lacks. */
 export function withBothGrants(plan: Plan): Plan {
   const ofBoth = (side: Side): Grant[] => [...plan.grants[side], ...(plan.failback?.grants[side] ?? [])]
   return { ...plan, grants: { source: ofBoth('source'), destination: ofBoth('destination') } }
-}
-
-/**
- * Without TLS, a single node serves its REST API only on loopback, so that no password crosses the network. A
- * switchover and a failback must reach the nodes of both clusters from one machine.
- */
-export function unreachableNodes(plan: PlanDraft, swapped: PlanDraft): Finding[] {
-  const isHidden = (of: PlanDraft): boolean =>
-    hasLoopbackRest(of) && of.request.nodes.some(({ host }) => !isLoopback(host))
-  const hosts = [...new Set([plan, swapped].filter(isHidden).flatMap(of => of.nodes.map(({ host }) => host)))]
-  const [peer] = swapped.nodes
-  if (hosts.length === 0 || !peer) return []
-  const message = `Without TLS, the REST API on ${listed(hosts)} listens only on 127.0.0.1, but the commands must reach the nodes of both clusters.`
-  const warning = (alternative: string): Finding[] => [
-    finding('WARNING', 'REST', message, `Plan again with --rest-keystore. ${alternative}`),
-  ]
-  const { host, restPort: port } = peer
-  if (plan.nodes.some(node => restUrlOf(plan, node) === restUrlOf(swapped, peer)))
-    return warning(
-      `To use an SSH tunnel instead, give the source's node its own port: --source-node ${host}:${nextRestPort(plan)}`,
-    )
-  const place = isHidden(plan) ? `on ${hosts[0]}` : "at the destination's site"
-  const needsTunnel = isHidden(swapped) && !(isHidden(plan) && hosts.length === 1)
-  const tunnel = needsTunnel ? `, and keep this tunnel open there: ssh -N -L ${port}:127.0.0.1:${port} ${host}` : '.'
-  return warning(`Otherwise run the commands ${place}${tunnel}`)
 }
 
 const nextRestPort = ({ nodes }: PlanDraft): number => Math.max(...nodes.map(node => node.restPort)) + PORTS_PER_NODE

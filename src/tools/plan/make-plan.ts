@@ -8,9 +8,11 @@ import { checkFiles } from './checks/check-files.ts'
 import { chooseMode, type ModeChoice, modeInUse, workingMode } from './choose-mode.ts'
 import { proposeSets } from './consistency-sets.ts'
 import { type Estimates, estimate, fillOf } from './estimates.ts'
-import { planFailback, unreachableNodes } from './failback.ts'
+import { planFailback } from './failback.ts'
+import { nodeTls } from './files/generated-certificate.ts'
 import { kafkaAddressOf } from './files/node-properties.ts'
-import { openPlace } from './files/plan-place.ts'
+import { createAdminPassword, openPlace } from './files/plan-place.ts'
+import { isSecuredStandalone } from './files/standalone-security.ts'
 import { chooseNodeIds, joinedNodes } from './node-ids.ts'
 import type { Plan, PlanDraft } from './plan.ts'
 import { planFindings } from './plan-findings.ts'
@@ -34,25 +36,28 @@ const PORTS_PER_NODE = 100
 type OfMode = 'choice' | 'estimates' | 'nodes' | 'idBlock' | 'nodeIds' | 'knowsControllerIds'
 
 /** Rejects if a cluster cannot be reached, or the requested mode is impossible. */
-export async function makePlan(request: PlanRequest): Promise<Plan> {
-  const { progress } = request
-  if (request.destination) progress('Checking the destination')
+export async function makePlan(given: PlanRequest): Promise<Plan> {
+  const { progress } = given
+  if (given.destination) progress('Checking the destination')
   const destination =
-    request.destination &&
-    (await scanCluster(request.destination).catch(cause => {
+    given.destination &&
+    (await scanCluster(given.destination).catch(cause => {
       throw new Error(`the destination cannot be used: ${messageOf(cause)}`, { cause })
     }))
-  const source = await scanSource(request, destination?.clusterId ?? '')
-  const inUse = modeInUse(request, destination)
-  const wish = { ...request, mode: inUse ?? request.mode }
+  const source = await scanSource(given, destination?.clusterId ?? '')
+  const inUse = modeInUse(given, destination)
+  const wish = { ...given, mode: inUse ?? given.mode }
   const chosen = chooseMode(wish, { source, destination, fill: fillOf(source, destination?.brokers.length ?? 1) })
   const preferred = inUse ? { ...chosen, reason: 'The destination already has the link state of this mode.' } : chosen
   progress('Checking permissions')
+  const place = await openPlace(given.directory)
+  const request = { ...given, restTls: await nodeTls(given, place) }
+  if (request.mode === 'standalone') await createAdminPassword(place)
   const facts = {
     request,
     source,
     destination,
-    place: await openPlace(request.directory),
+    place,
     applications: applicationsOf(source),
     ...(await accessOf(request, source, destination)),
   }
@@ -65,12 +70,7 @@ export async function makePlan(request: PlanRequest): Promise<Plan> {
   if (request.purpose === 'migration') return { ...checked, findings, failback: undefined }
   progress('Checking the way back')
   const failback = await planFailback(checked)
-  if (typeof failback !== 'string')
-    return {
-      ...checked,
-      findings: [...unreachableNodes(checked, failback.swapped), ...findings].sort(worstFirst),
-      failback,
-    }
+  if (typeof failback !== 'string') return { ...checked, findings, failback }
   const warning = finding('WARNING', 'failback', `The way back after a failover is a full copy. ${failback}`)
   return { ...checked, findings: [warning, ...findings].sort(worstFirst), failback: undefined }
 }
@@ -92,7 +92,7 @@ async function accessOf(request: PlanRequest, source: SourceScan, destination: C
   return {
     grants: { source: ofSource, destination: [] },
     hidesTopics: ofSource.some(hidesTopic) || (mayDenySome && !deniesOthers),
-    syncsAcls: listsAcls(source) && createsAcls(destination),
+    syncsAcls: listsAcls(source) && (createsAcls(destination) || isSecuredStandalone({ request })),
     blocksWrites,
     sourceAllowsEveryone,
     destinationAllowsEveryone,
@@ -149,9 +149,9 @@ function ownNodes(
   return Array.from({ length }, (_, index) => ({ host, restPort: REST_PORT + index * PORTS_PER_NODE }))
 }
 
-/** Brokers on loopback run on this machine. Only Kafka brokers and clients need to reach its nodes. */
+/** Only joined nodes must be reachable, by the brokers and their clients. Brokers on loopback run on this machine. */
 function ownHost({ mode }: ModeChoice, destination: ClusterScan | undefined): string {
   const host = destination?.brokers[0]?.host ?? ''
-  if (mode === 'client') return '127.0.0.1'
+  if (mode !== 'joined') return '127.0.0.1'
   return /^(localhost|127\.[\d.]+|::1)$/.test(host) ? host : hostname()
 }

@@ -1,4 +1,5 @@
 /** What `lockstep plan` is asked for. */
+import { isLoopback } from '../../node/own-properties.ts'
 import type { HostCluster } from '../host-cluster/host-cluster.ts'
 
 export const purposes = ['migration', 'disaster-recovery'] as const
@@ -22,12 +23,17 @@ export interface NodeAddress {
   readonly restPort: number
 }
 
+/** True if another host could connect to one of these addresses. */
+export const reachesNetwork = (nodes: readonly NodeAddress[]): boolean => nodes.some(({ host }) => !isLoopback(host))
+
 /** Absolute paths of PEM files, which are the same on every host. */
 export interface RestTls {
   /** The private key and the certificate chain of the host. */
   readonly keyStore: string
   /** Undefined if a public CA has issued the certificates. */
   readonly ca: string | undefined
+  /** The plan has written both files into its directory. */
+  readonly isGenerated?: true
 }
 
 export interface EarlierNode {
@@ -59,7 +65,7 @@ export interface PlanRequest {
   readonly nodes: readonly NodeAddress[]
   /** Those of the way back. Empty for one node on this machine. */
   readonly sourceNodes: readonly NodeAddress[]
-  /** Undefined if the REST API uses HTTP. */
+  /** The operator's certificate, which a plan completes with a generated one. Undefined for HTTP on loopback. */
   readonly restTls: RestTls | undefined
   /** The absolute path under which the nodes keep their data. Undefined for the plan's directory. */
   readonly dataDirectory: string | undefined

@@ -4,18 +4,21 @@
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { renderChart } from '../../../scripts/chart/helm.ts'
 import { encryptedKey, makeAuthority } from '../../../src/kafka/network/tls/fakes/test-certificates.ts'
+import { helmValues } from '../../../src/tools/plan/files/helm-values.ts'
+import type { PlanDraft } from '../../../src/tools/plan/plan.ts'
 import { runTool } from '../../support/child-process.ts'
 import { jaasConfig, librdkafkaProperties } from '../../support/clients/client-security.ts'
+import { blocksOf } from '../../support/documents/command-blocks.ts'
 import { eventually } from '../../support/eventually.ts'
 import { KafkaCluster } from '../../support/kafka/cluster.ts'
 import { AUTHORIZER, clientValues, joinedValues, securedValues } from '../../support/kubernetes/chart-values.ts'
-import { find, type HttpGet, releasedManifests } from '../../support/kubernetes/manifests.ts'
-import { type Installation, type Pod, Pods } from '../../support/kubernetes/pods.ts'
+import { find, type HttpGet, type Manifest, releasedManifests } from '../../support/kubernetes/manifests.ts'
+import { type Installation, type Pod, Pods, secretOf } from '../../support/kubernetes/pods.ts'
 import type { Host } from '../../support/namespaces.ts'
 import { Opened } from '../../support/opened.ts'
 import { skipWithout } from '../../support/requirements.ts'
@@ -41,9 +44,7 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
     files = await opened.add(Credentials.make())
     inside = pods.addHost('cluster')
     outside = pods.addHost('public')
-    const domains = ['edge-lockstep.edge', 'lockstep.kafka', 'lockstep.client'].map(
-      service => `*.${service}.svc.cluster.local`,
-    )
+    const domains = ['edge-lockstep.edge', 'lockstep.kafka'].map(service => `*.${service}.svc.cluster.local`)
     const { authority, host } = makeAuthority([...domains, '*.example.test', inside.address])
     await files.write('ca.pem', authority.certificate)
     await files.write('host.pem', host.key + host.certificate)
@@ -135,11 +136,27 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
     return { ...installation, nodes }
   }
 
+  /** One of the two nodes proxies these requests to the other over HTTPS. */
+  async function assertProxies(installation: Installation): Promise<void> {
+    for (const index of [0, 1]) {
+      const url = `https://lockstep-${index}.lockstep.${installation.namespace}.svc.cluster.local:8090`
+      const check = ['apply', '--check', '--file', '/etc/lockstep-apply/links.yaml', '--url', url]
+      const { status, stdout, stderr } = await pods.runJob(installation, check)
+      strictEqual(status, 0, stdout + stderr)
+    }
+  }
+
   test('the released standalone manifest starts a node that keeps its key in the data volume', async () => {
     const manifests = releasedManifests('standalone')
-    const [node] = await pods.start({ namespace: 'plain', manifests, secrets: { 'lockstep-rest': { users } } })
+    const command = blocksOf('docs/reference/kubernetes.md').find(({ text }) => text.startsWith('openssl req'))
+    const script = command?.text.replace(/^kubectl.*/m, '').replace('NAMESPACE', 'plain') ?? 'false'
+    strictEqual((await runTool('sh', ['-c', script], { cwd: files.file('.') })).status, 0)
+    const [key = '', certificate = ''] = ['tls.key', 'tls.crt'].map(name => readFileSync(files.file(name), 'utf8'))
+    const tls = { 'tls.key': key, 'tls.crt': certificate, 'ca.crt': certificate }
+    const own = { ...secrets, 'lockstep-rest': { users }, 'lockstep-tls': tls }
+    const [node] = await pods.start({ namespace: 'plain', manifests, secrets: own })
     ok(node && existsSync(join(node.claim, KEY_IN_VOLUME)))
-    const job = { namespace: 'plain', manifests: releasedManifests('apply-job'), secrets }
+    const job = { namespace: 'plain', manifests: releasedManifests('apply-job'), secrets: own }
     const created = await pods.runJob(job, ['topic', 'create', 'orders'])
     strictEqual(created.status, 0, created.stderr)
     const produce = inside.wrap('kcat', ['-b', PLAIN_NODE, '-P', '-t', 'orders', '-p', '0'])
@@ -166,20 +183,49 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
     strictEqual(refused.status, 1, refused.stdout)
   })
 
+  test("a plan's standalone release serves its administrator with a generated certificate, and no other client", async () => {
+    const plan = {
+      request: { link: 'plain', selection: new Map() },
+      place: { directory: '/plan', user: ADMIN.user },
+      choice: { mode: 'standalone' },
+      source: { access: { security: new Map() }, selected: [] },
+      estimates: {},
+    }
+    const values = { ...helmValues(plan as unknown as PlanDraft).values, links: [] }
+    const admin = { username: `${ADMIN.user}-admin`, password: ADMIN.password }
+    const manifests = renderChart<Manifest>({ namespace: 'planned', values })
+    const installation = { namespace: 'planned', manifests, secrets: { ...secrets, 'lockstep-admin': admin } }
+    const [node] = await pods.start(installation)
+    await files.write('generated.pem', secretOf(installation, 'lockstep-generated-tls')['ca.crt'] ?? '')
+    const security = { ...authenticate('SCRAM-SHA-512'), caFile: files.file('generated.pem'), user: admin.username }
+    const list = (properties: object) => {
+      const options = Object.entries(properties).flatMap(pair => ['-X', pair.join('=')])
+      const address = PLAIN_NODE.replace('plain', 'planned')
+      return runTool(...inside.wrap('kcat', ['-b', address, '-L', '-m', '2', ...options]))
+    }
+    const [admitted, refused] = await Promise.all([list(librdkafkaProperties(security)), list({})])
+    deepStrictEqual([admitted.status, refused.status], [0, 1], admitted.stderr)
+    await node?.process.stop()
+  })
+
   test('a client release with TLS and SASL mirrors the topic through the client port of the standalone release', async () => {
     const configs = {
       'bootstrap.servers': PLAIN_NODE,
       'security.protocol': 'PLAINTEXT',
       'cluster.link.prefix': 'copy.',
     }
-    const { nodes } = await install('lockstep', 'client', {
+    const installation = await install('lockstep', 'client', {
       ...clientValues(EDGE_NODE),
+      // The chart then generates the certificate of the REST API.
+      tls: {},
+      rest: {},
       // The destination is a Lockstep broker, which owns the default status topic.
       config: { 'lockstep.client.status.topic': '__lockstep_client_status' },
       links: [{ name: 'copy', configs, mirrors: ['orders'] }],
     })
     await hasRecords(EDGE_NODE, undefined, 'copy.orders')
-    await Promise.all(nodes.map(node => node.process.stop()))
+    await assertProxies(installation)
+    await Promise.all(installation.nodes.map(node => node.process.stop()))
   })
 
   test('a joined release with TLS and SASL mirrors the topic into a Kafka cluster', async () => {
@@ -210,12 +256,6 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
         { id: 1001, name: 'joined-1.example.test:9094' },
       ]),
     )
-    // One of the two nodes forwards these requests to the other over HTTPS.
-    for (const index of [0, 1]) {
-      const url = `https://lockstep-${index}.lockstep.kafka.svc.cluster.local:8090`
-      const check = ['apply', '--check', '--file', '/etc/lockstep-apply/links.yaml', '--url', url]
-      const { status, stdout, stderr } = await pods.runJob(installation, check)
-      strictEqual(status, 0, stdout + stderr)
-    }
+    await assertProxies(installation)
   })
 })

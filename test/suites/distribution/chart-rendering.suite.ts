@@ -1,5 +1,5 @@
 /** What the Helm chart renders: valid objects, the released manifests, and errors for values that cannot work. */
-import { deepStrictEqual, match, notStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, match, notStrictEqual, ok, strictEqual, throws } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, test } from 'node:test'
 import { parse } from 'yaml'
@@ -72,7 +72,9 @@ const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ ...client, listeners: [{ ...plain, port: 9093 }] }, /listeners cannot be set in client mode/],
   [{ ...client, config: joined.config }, /cannot set authorizer.class.name in client mode/],
   [{ ...client, config: { 'destination.sasl.password': 'literal' } }, /would be stored in a ConfigMap/],
-  [{ listeners: [{ ...plain, protocol: 'SSL' }] }, /tls.existingSecret is required/],
+  [{ ...joined, tls: {} }, /tls.existingSecret is required .* in joined mode/],
+  [{ ...securedValues('a.example.com'), tls: {} }, /tls.existingSecret is required for the external listener EXTERNAL/],
+  [{ tls: { keyStoreKey: 'store.p12' } }, /tls.keyStoreKey needs tls.existingSecret/],
   [{ listeners: [{ ...plain, saslMechanisms: ['PLAIN'] }] }, /set saslMechanisms if and only if/],
   [{ listeners: [{ ...plain, port: 8090 }] }, /port 8090 is used twice/],
   [{ listeners: [plain, { ...plain, port: 9093 }] }, /name is reserved or used twice/],
@@ -91,6 +93,24 @@ const REFUSED: readonly (readonly [object, RegExp])[] = [
 describe('the Helm chart', { skip: skipWithout('helm') }, () => {
   test('deploy/kubernetes is what the chart renders', () => {
     for (const [path, text] of manifestFiles()) strictEqual(read(path), text, `${path}: run npm run generate:chart`)
+  })
+
+  test('no released manifest contains a key or uses HTTP', () => {
+    for (const name of ['standalone', 'joined', 'apply-job'])
+      doesNotMatch(JSON.stringify(releasedManifests(name)), /"kind":"Secret"|http:\/\//)
+  })
+
+  test('by default, everything that reaches the REST API uses a generated certificate', () => {
+    const values = { mode: 'client', client: { bootstrapServers: ['kafka:9092'] }, links: [{ name: 'west' }] }
+    const manifests = render({ ...values, monitoring: { podMonitor: { enabled: true } } })
+    doesNotMatch(JSON.stringify(manifests), /http:\/\/|"scheme":"http"/i)
+    const { name } = find(manifests, 'Secret').metadata
+    for (const kind of ['StatefulSet', 'Job', 'PodMonitor'])
+      ok(JSON.stringify(find(manifests, kind)).includes(name), kind)
+    for (const other of [{ rest: { tls: false } }, { tls: { existingSecret: 'own' } }])
+      ok(!render({ ...values, ...other }).some(({ kind }) => kind === 'Secret'))
+    const mutual = render({ ...joined, config: { 'ssl.client.auth': 'required' } })
+    strictEqual(nodePropertyOf(mutual, 'listener.name.rest.ssl.client.auth'), 'none')
   })
 
   test('helm lint accepts it', () => {

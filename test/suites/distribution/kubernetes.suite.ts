@@ -158,6 +158,18 @@ describe('the Helm chart on an API server', {
     deepStrictEqual(await identitiesOf(namespace), identities)
   })
 
+  test("an upgrade keeps the generated certificate, unless the pods' names change", async () => {
+    const namespace = await namespaceWith({})
+    const stored = (): Promise<string> => namespace.sh('kubectl get secret lockstep-generated-tls -o jsonpath={.data}')
+    const [command = ''] = /kubectl .* > ca\.crt/.exec(await namespace.sh(install())) ?? []
+    match(await namespace.sh(`${command}; cat ca.crt`), /BEGIN CERTIFICATE/)
+    const first = await stored()
+    await namespace.sh(`${RECONFIGURE}; helm rollback lockstep --wait`)
+    strictEqual(await stored(), first)
+    await namespace.sh(upgrade('--set clusterDomain=east.internal'))
+    notStrictEqual(await stored(), first)
+  })
+
   const small = { ...manifestValues('joined'), storage: { size: '10Gi' } }
 
   for (const [release, options] of [

@@ -5,6 +5,7 @@
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { appendFile, copyFile, mkdir, stat, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { setDefaultCACertificates } from 'node:tls'
@@ -22,8 +23,9 @@ import { nodeOption, PlanSite, WAIT } from '../../support/runbooks/plan-site.ts'
 import { type KafkaSite, startKafka } from '../../support/scenarios/site.ts'
 import { Credentials } from '../../support/security/credentials.ts'
 import { authOf } from '../../support/security/plain-cluster.ts'
+import { allow } from '../../support/security/secured-cluster.ts'
 
-const skip = skipWithout('java', 'helm', 'promtool', 'systemd')
+const skip = skipWithout('java', 'kcat', 'helm', 'promtool', 'systemd')
 const BINARY = '/opt/lockstep/node_modules/.bin/lockstep'
 const TLS = '--rest-keystore rest.pem --rest-ca ca.pem'
 
@@ -104,6 +106,7 @@ test('options that cannot work are refused before anything is written', { skip }
     ['--rest-keystore rest.pem', /--rest-keystore needs --node/],
     ['--node a --rest-keystore rest.pem --rest-ca absent.pem', /cannot read \S+absent\.pem/],
     ['--node a --rest-keystore rest.pem --rest-ca old.properties', /has no certificate/],
+    ['--for disaster-recovery --source-node a', /would listen only on loopback/],
     ['--data-directory a,b', /the path of --data-directory must not contain/],
   ] as const) {
     const output = await site.run(`${plan(`--mode standalone --directory refused ${options}`)} || echo "exit $?"`)
@@ -121,23 +124,76 @@ test('a standalone node has no authorizer, and its metrics password still opens 
   await startService(t, 'edge', 'node')
   strictEqual(await scraperStatus('edge', '/metrics'), 200)
   strictEqual(await scraperStatus('edge', '/kafka/v3/clusters'), 401)
-  match(await site.read('edge/RUNBOOK.md'), /export NODE_EXTRA_CA_CERTS=\S+ca\.pem.*Follow it at https:/s)
+  match(await site.read('edge/RUNBOOK.md'), /^NODE_EXTRA_CA_CERTS=\S+ca\.pem lockstep server.*Follow it at https:/ms)
   match(await site.read('edge/lockstep@.service'), new RegExp(`^ReadWritePaths="${pathOf('volume')}"$`, 'm'))
   ok(existsSync(pathOf('volume/data-1001/meta.properties')))
   await site.run('lockstep link list --context edge/context.json')
 })
 
-test('in client mode, both directions use TLS, and Prometheus scrapes the nodes', { skip }, async t => {
-  const nodes = `${await nodeOption(2)} ${await nodeOption(1, '--source-node')}`
-  await site.run(plan(`${toDestination()} --for disaster-recovery --mode client --directory pair ${TLS} ${nodes}`))
+test('without --node, a standalone node listens only on loopback', { skip }, async () => {
+  await site.run(plan('--mode standalone --directory local'))
+  deepStrictEqual((await site.read('local/node.properties')).match(/(?<=listeners=).*/g), [
+    'PLAINTEXT://127.0.0.1:8091',
+    'http://127.0.0.1:8090',
+  ])
+})
+
+test('a standalone node on a host name admits only the users of the source, and has a way back', { skip }, async t => {
+  t.after(() => site.stopNodes())
+  const kafka = await startKafka(opened, source.side.driver, { security: 'SASL_PLAINTEXT' })
+  await kafka.side.createTopic('orders')
+  await kafka.side.produce('orders', { records: [{ value: 'restricted' }] })
+  const acls = [...allow('alice', ['TOPIC', 'orders'], 'READ'), ...allow('alice', ['GROUP', 'billing'], 'READ')]
+  await kafka.side.call('admin-security', { op: 'create-acls', acls })
+  const nodes = `${await nodeOption(1, '--node', hostname())} ${await nodeOption(1, '--source-node', hostname())}`
+  const options = `--for disaster-recovery --mode standalone --directory reachable ${nodes}`
+  await site.run(plan(options, 'peer').replace(source.side.bootstrap, kafka.side.bootstrap))
+  await site.run(site.commandsOf('reachable')[0] ?? '')
+  doesNotMatch(await site.read('reachable/RUNBOOK.md'), /Revoke that|--accept CREDENTIALS/)
+  const commands = site.cycleOf('reachable')
+  for (const command of commands.splice(
+    0,
+    commands.findIndex(each => each.startsWith('lockstep drill')),
+  ))
+    await site.perform(command)
+  await site.awaitHealthy('reachable', 1)
+
+  const [address = ''] = /(?<=SASL_SSL:\/\/).*/.exec(await site.read('reachable/node.properties')) ?? []
+  const asAdmin = `--bootstrap-server ${address} --command-config reachable/standalone-admin.properties`
+  const consume = async (...properties: string[]): Promise<string> => {
+    const settings = properties.flatMap(each => ['-X', each])
+    const args = ['-C', '-b', address, '-t', 'orders', '-o', 'beginning', '-e', '-m', '2', ...settings]
+    const { stdout, stderr } = await runTool('kcat', args)
+    return stdout + stderr
+  }
+  const consumeAs = async (user: string): Promise<string> => {
+    await site.run(`kafka-configs ${asAdmin} --alter --user ${user} --add-config 'SCRAM-SHA-512=[password=s3cret]'`)
+    const tls = ['security.protocol=SASL_SSL', `ssl.ca.location=${pathOf('reachable/tls-ca.pem')}`]
+    return await consume(...tls, 'sasl.mechanism=SCRAM-SHA-512', `sasl.username=${user}`, 'sasl.password=s3cret')
+  }
+  match(await consumeAs('alice'), /^restricted/)
+  match(await consumeAs('bob'), /^% ERROR.*authorization failed/)
+  match(await consume(), /Failed to query metadata/)
+  // The drill and the switchover, which verify both clusters' certificates.
+  for (const command of commands.slice(0, 2)) await site.perform(command)
+})
+
+test('without a certificate, both directions use generated ones, and Prometheus scrapes the nodes', {
+  skip,
+}, async t => {
+  const nodes = `${await nodeOption(2, '--node', hostname())} ${await nodeOption(1, '--source-node', hostname())}`
+  await site.run(plan(`${toDestination()} --for disaster-recovery --mode client --directory pair ${nodes}`))
+  setDefaultCACertificates(
+    await Promise.all(['', 'pair/tls-', 'pair/failback/tls-'].map(at => site.read(`${at}ca.pem`))),
+  )
   for (const file of ['users', 'metrics.password', 'failback/users', 'failback/metrics.password'])
     strictEqual((await stat(pathOf(`pair/${file}`))).mode & 0o777, 0o600, file)
   const contexts = await Promise.all(['pair', 'pair/failback'].map(name => site.read(`${name}/context.json`)))
   deepStrictEqual(
     contexts.map(text => JSON.parse(text)).map(({ name, peer, ca }) => [name, peer, ca]),
     [
-      ['destination', 'failback/context.json', pathOf('ca.pem')],
-      ['source', '../context.json', pathOf('ca.pem')],
+      ['destination', 'failback/context.json', pathOf('pair/tls-ca.pem')],
+      ['source', '../context.json', pathOf('pair/failback/tls-ca.pem')],
     ],
   )
   const values = await site.read('pair/values.yaml')
@@ -181,6 +237,15 @@ test('in joined mode, the metrics password needs no ACL', { skip }, async t => {
   await startService(t, 'joined', 'node')
   await site.run('promtool check config joined/scrape.yaml')
   await assertReadOnly('joined', joined)
+})
+
+test('the certificate of --rest-keystore serves both directions', { skip }, async () => {
+  const options = `--for disaster-recovery --mode client --link own --directory own ${TLS} --node a,b --source-node c`
+  await site.run(plan(`${toDestination()} ${options}`).replace('orders', 'spare'))
+  for (const directory of ['own', 'own/failback']) {
+    strictEqual(JSON.parse(await site.read(`${directory}/context.json`)).ca, pathOf('ca.pem'))
+    ok(!existsSync(pathOf(`${directory}/tls-ca.pem`)))
+  }
 })
 
 test("planning again keeps the passwords, the operator's own files, and edited ones", { skip }, async () => {

@@ -270,6 +270,7 @@ test('one runbook leads to the standby and back, with client mode at both cluste
   match(await run(planCommand(`${toDestination('new.properties')} ${options}`)), /^Way back +by failback, with 1 node/m)
   await run(site.commandsOf('twin')[0] ?? '')
   await assertFiles('twin')
+  doesNotMatch(await site.read('twin/RUNBOOK.md'), /Revoke that/)
   doesNotMatch(await site.read('twin/links.yaml'), /BIDIRECTIONAL/)
   match(await site.read('twin/context.json'), /"name": "destination",\s+"peer": "failback\/context\.json"/)
   match(await site.read('twin/failback/context.json'), /"name": "source",\s+"peer": "\.\.\/context\.json"/)

@@ -184,7 +184,10 @@ const portOf = (workload: Workload, name: string): number =>
     `port ${name}`,
   ).containerPort
 
-const secretOf = ({ secrets }: Installation, name: string): Strings => required(secrets[name], `Secret ${name}`)
+/** A Secret of the operator, or one that the manifests contain. */
+export const secretOf = ({ secrets, manifests }: Installation, name: string): Strings =>
+  secrets[name] ??
+  Object.fromEntries(Object.entries(find(manifests, 'Secret', name).data ?? {}).map(([key, text]) => [key, atob(text)]))
 
 function resolve(
   { fieldRef, secretKeyRef }: NonNullable<Variable['valueFrom']>,

@@ -16,12 +16,12 @@ export const WAIT = { timeoutMs: 60_000, intervalMs: 1000 }
 /** A node's Kafka listeners take the ports after its REST port. */
 const PORTS_PER_NODE = 8
 
-export async function nodeOption(count = 1, flag = '--node'): Promise<string> {
+export async function nodeOption(count = 1, flag = '--node', host = '127.0.0.1'): Promise<string> {
   const addresses: string[] = []
   while (addresses.length < count) {
     const ports = await freePorts(PORTS_PER_NODE)
     const [first = 0] = ports
-    if (ports.at(-1) === first + PORTS_PER_NODE - 1) addresses.push(`127.0.0.1:${first}`)
+    if (ports.at(-1) === first + PORTS_PER_NODE - 1) addresses.push(`${host}:${first}`)
   }
   return `${flag} ${addresses.join(',')}`
 }
@@ -41,8 +41,10 @@ export class PlanSite {
   /** The runbooks take `admin.properties` in the folder as the administrator's file of both clusters. */
   static async open(destination: KafkaCluster, env: NodeJS.ProcessEnv = {}): Promise<PlanSite> {
     const folder = await mkdtemp(join(tmpdir(), 'lockstep-plan-'))
-    const tool = `java ${quickJvm.join(' ')} -cp '${await kafkaJars('4.3.1')}/*' org.apache.kafka.tools.AclCommand`
-    await writeFile(join(folder, 'kafka-acls'), `#!/bin/sh\nexec ${tool} "$@" 2> /dev/null\n`, { mode: 0o755 })
+    const java = `java ${quickJvm.join(' ')} -cp '${await kafkaJars('4.3.1')}/*'`
+    const tools = { 'kafka-acls': 'org.apache.kafka.tools.AclCommand', 'kafka-configs': 'kafka.admin.ConfigCommand' }
+    for (const [name, main] of Object.entries(tools))
+      await writeFile(join(folder, name), `#!/bin/sh\nexec ${java} ${main} "$@" 2> /dev/null\n`, { mode: 0o755 })
     const shell = await DocumentShell.open(folder, { DESTINATION_ADMIN_FILE: 'admin.properties', ...env })
     return new PlanSite(folder, shell, join(destination.node(1).dataDirectory, '../server.properties'))
   }
@@ -75,7 +77,7 @@ export class PlanSite {
 
   /** Runs one block, waits where the runbook says so, and consents where a command would ask. */
   async perform(command: string): Promise<void> {
-    if (/^lockstep server \S+ \S+$/.test(command)) {
+    if (/^(NODE_EXTRA_CA_CERTS=\S+ )?lockstep server \S+ \S+$/.test(command)) {
       const log = `node-${++this.#nodesStarted}.log`
       await this.run(`${command} > ${log} 2>&1 & nodes="$nodes $!"`)
       await eventually(async () => match(await this.read(log), /the node is ready/), { ...WAIT, intervalMs: 200 })

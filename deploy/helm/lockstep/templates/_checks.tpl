@@ -56,8 +56,17 @@
   {{- $ports = append $ports (int .port) }}
 {{- end }}
 
-{{- if and (or $values.rest.tls (has "SSL" $protocols) (has "SASL_SSL" $protocols)) (not $values.tls.existingSecret) }}
-  {{- fail "tls.existingSecret is required for rest.tls and for the protocols SSL and SASL_SSL" }}
+{{- /* No broker trusts the generated certificate, and it names no external host. */}}
+{{- if not $values.tls.existingSecret }}
+  {{- if and (eq $values.mode "joined") (or (has "SSL" $protocols) (has "SASL_SSL" $protocols)) }}
+    {{- fail "tls.existingSecret is required for the protocols SSL and SASL_SSL in joined mode" }}
+  {{- end }}
+  {{- range $values.listeners }}
+    {{- if and .external (hasSuffix "SSL" .protocol) }}
+      {{- fail (printf "tls.existingSecret is required for the external listener %s" .name) }}
+    {{- end }}
+  {{- end }}
+  {{- if $values.tls.keyStoreKey }}{{ fail "tls.keyStoreKey needs tls.existingSecret" }}{{ end }}
 {{- end }}
 {{- if and $values.tls.passwordKey (not $values.tls.keyStoreKey) }}{{ fail "tls.passwordKey needs tls.keyStoreKey" }}{{ end }}
 {{- if not (or $values.rest.existingSecret (get $values.config "authorizer.class.name") (eq (toString (get $values.config "rest.allow.anonymous")) "true")) }}

@@ -60,7 +60,7 @@ spec:
         - { name: SASL_USERNAME, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: username } } }
         - { name: SASL_PASSWORD, valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } } }
         {{- end }}
-        {{- with $values.tls }}
+        {{- with include "lockstep.tls" . | fromYaml }}
         {{- if and .existingSecret .passwordKey }}
         - { name: KEY_STORE_PASSWORD, valueFrom: { secretKeyRef: { name: {{ quote .existingSecret }}, key: {{ quote .passwordKey }} } } }
         {{- end }}
@@ -123,7 +123,7 @@ spec:
 {{- with .Values.sasl.existingSecret }}
 - { name: sasl, path: /etc/lockstep-sasl, secret: { secretName: {{ quote . }} } }
 {{- end }}
-{{- with .Values.tls.existingSecret }}
+{{- with (include "lockstep.tls" . | fromYaml).existingSecret }}
 - { name: tls, path: /etc/lockstep-tls, secret: { secretName: {{ quote . }} } }
 {{- end }}
 {{- if eq .Values.mode "client" }}

@@ -52,7 +52,11 @@ listener.security.protocol.map: {{ join "," $protocols }}
 {{- end }}
 
 {{- define "lockstep.properties.tls" -}}
-{{- with .Values.tls }}
+{{- /* The kubelet's probes and the other nodes have no client certificate. */}}
+{{- if and .Values.rest.tls (eq (toString (get .Values.config "ssl.client.auth")) "required") }}
+listener.name.rest.ssl.client.auth: none
+{{- end }}
+{{- with include "lockstep.tls" . | fromYaml }}
 {{- if .existingSecret }}
 {{- if .keyStoreKey }}
 ssl.keystore.location: /etc/lockstep-tls/{{ .keyStoreKey }}

@@ -3,7 +3,8 @@
 {{- $host := printf "%s-%d.%s" (include "lockstep.name" $) . (include "lockstep.domain" $) }}
 {{- $urls = append $urls (printf "%s://%s:%d" (include "lockstep.restScheme" $) $host (int $.Values.rest.port)) }}
 {{- end }}
-{{- $hasCa := and .Values.rest.tls .Values.tls.caKey }}
+{{- $tls := include "lockstep.tls" . | fromYaml }}
+{{- $hasCa := and .Values.rest.tls $tls.caKey }}
 {{- if and .Values.links $urls }}
 apiVersion: v1
 kind: ConfigMap
@@ -66,7 +67,7 @@ spec:
         {{- if $hasCa }}
         - name: ca
           secret:
-            secretName: {{ quote .Values.tls.existingSecret }}
-            items: [{ key: {{ quote .Values.tls.caKey }}, path: ca.crt }]
+            secretName: {{ quote $tls.existingSecret }}
+            items: [{ key: {{ quote $tls.caKey }}, path: ca.crt }]
         {{- end }}
 {{- end }}

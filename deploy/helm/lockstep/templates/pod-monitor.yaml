@@ -19,9 +19,10 @@ spec:
       tlsConfig:
         # Prometheus connects to pod addresses, and all pods have the same certificate.
         serverName: {{ $name }}-0.{{ include "lockstep.domain" . | replace "$(POD_NAMESPACE)" .Release.Namespace }}
-        {{- with .Values.tls.caKey }}
+        {{- $tls := include "lockstep.tls" . | fromYaml }}
+        {{- with $tls.caKey }}
         ca:
-          secret: { name: {{ quote $.Values.tls.existingSecret }}, key: {{ quote . }} }
+          secret: { name: {{ quote $tls.existingSecret }}, key: {{ quote . }} }
         {{- end }}
       {{- end }}
       # The rules and the dashboard rely on these labels. Unlike its address, a pod's name survives a restart.

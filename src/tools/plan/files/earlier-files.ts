@@ -23,6 +23,7 @@ export const CHECKSUM_FILE = '.checksums'
 export const NEW_SUFFIX = '.new'
 
 export const UNIT_FILE = 'lockstep@.service'
+export const ADMIN_FILE = 'standalone-admin.properties'
 export const SCRAPE_FILE = 'scrape.yaml'
 export const BOTH_GRANTS_FILE = 'grants-both-ways.sh'
 export const BOTH_HALVES_FILE = 'link-both-ways.sh'
@@ -49,6 +50,7 @@ const MARKS: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ['uninstall.sh', [/^# The grants that this plan and earlier ones have proposed\.$/m]],
   [UNIT_FILE, [/^# The nodes of this plan, for \/etc\/systemd\/system\./m]],
   [SCRAPE_FILE, [/^# The nodes of this plan, for Prometheus /m]],
+  [ADMIN_FILE, [/^# The administrator of the standalone node, /m]],
   [CHECKSUM_FILE, [/^[0-9a-f]{64} {2}RUNBOOK\.md$/m]],
 ])
 

@@ -14,12 +14,19 @@ import {
   sharedWithBrokers,
   tokenUrls,
 } from './node-properties.ts'
-import type { PlanPlace } from './plan-place.ts'
+import { ADMIN_PASSWORD_FILE, type PlanPlace } from './plan-place.ts'
+import { adminOf, STANDALONE_MECHANISMS, standaloneAuthorizer } from './standalone-security.ts'
 
 type Properties = ReadonlyMap<string, string>
 
 const GIB = 2 ** 30
 const TLS_SECRET = { tls: { existingSecret: 'lockstep-tls' } }
+
+/** A pod cannot serve its clients on loopback. */
+const STANDALONE_VALUES = {
+  listeners: [{ name: 'CLIENTS', port: 9092, protocol: 'SASL_SSL', saslMechanisms: STANDALONE_MECHANISMS }],
+  sasl: { existingSecret: 'lockstep-admin' },
+}
 
 /** Moves the files that the properties name into a Secret, which the pods mount at /etc/SECRET. */
 function inSecret(secret: string, properties: Properties) {
@@ -43,16 +50,20 @@ function inSecret(secret: string, properties: Properties) {
 
 export function helmValues(plan: PlanDraft): { comment: string; values: object } {
   const { destination, choice, estimates, place } = plan
-  const { restTls } = plan.request
+  // The chart generates a certificate of its own for the pods' names.
+  const hasOwnCertificate = plan.request.restTls !== undefined && !plan.request.restTls.isGenerated
   const own = !destination
-    ? new Map()
+    ? standaloneAuthorizer(place)
     : choice.mode === 'client'
       ? clientModeEntries(destination, place)
       : brokerSecurity(destination, place)
   const node = inSecret('lockstep-node', own)
   const link = inSecret('lockstep-links', plan.source.access.security)
-  const ofMode =
-    destination && (choice.mode === 'client' ? clientValues(plan, destination) : joinedValues(plan, destination))
+  const ofMode = !destination
+    ? STANDALONE_VALUES
+    : choice.mode === 'client'
+      ? clientValues(plan, destination)
+      : joinedValues(plan, destination)
   const file = (name: string): string => shellWord(join(place.directory, name))
   const variables = [...node.variables, ...link.variables]
   const lists = [...linkAllowLists(link.properties).slice(1), ...tokenUrls(plan)].filter(
@@ -62,9 +73,14 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
     'Values for deploy/helm/lockstep. Set image.repository, and create these Secrets first (docs/reference/kubernetes.md):',
     `kubectl create secret generic lockstep --from-file=${file('users')} --from-file=${file('secret.key')}`,
     `kubectl create secret generic lockstep-apply --from-literal=LOCKSTEP_USER=${place.user} --from-literal=LOCKSTEP_PASSWORD="$(cut -d' ' -f2 ${file('users')})"`,
+    ...(destination
+      ? []
+      : [
+          `kubectl create secret generic lockstep-admin --from-literal=username=${adminOf(place)} --from-literal=password="$(cut -d= -f2 ${file(ADMIN_PASSWORD_FILE)})"`,
+        ]),
     ...node.commands,
     ...link.commands,
-    ...(restTls || (ofMode && 'tls' in ofMode)
+    ...(hasOwnCertificate || 'tls' in ofMode
       ? ["The Secret lockstep-tls needs the pods' certificate: tls.key, tls.crt and ca.crt."]
       : []),
     ...(variables.length > 0 ? [`Set ${variables.join(', ')} in env.`] : []),
@@ -72,11 +88,13 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
   const values = {
     mode: choice.mode,
     ...ofMode,
-    ...(restTls && { ...TLS_SECRET, rest: { tls: true } }),
+    ...(hasOwnCertificate && TLS_SECRET),
+    // An upgrade with --reuse-values would keep the default of an earlier chart.
+    rest: { tls: true },
     ...(estimates.diskBytes && {
       storage: { size: `${Math.ceil((estimates.diskBytes / GIB) * (destination ? 1 : 1.5)) + 1}Gi` },
     }),
-    config: Object.fromEntries([...node.properties, ...(restTls ? [NO_CLIENT_CERTIFICATE] : []), ...lists]),
+    config: Object.fromEntries([...node.properties, NO_CLIENT_CERTIFICATE, ...lists]),
     ...(node.commands.length > 0 && {
       extraVolumes: [{ name: 'node-files', secret: { secretName: 'lockstep-node' } }],
       extraVolumeMounts: [{ name: 'node-files', mountPath: '/etc/lockstep-node', readOnly: true }],

@@ -1,11 +1,13 @@
 /** The properties of a plan's nodes. */
 import { join } from 'node:path'
 import { itemsOf } from '../../../core/properties.ts'
+import { isLoopback } from '../../../node/own-properties.ts'
 import { dependenciesOf, hasReference } from '../client-references.ts'
 import type { PlanDraft } from '../plan.ts'
 import type { NodeAddress } from '../plan-request.ts'
 import { type ClusterScan, hasHadNodes } from '../scan/cluster-scan.ts'
 import { BROKER_FILE, METRICS_PASSWORD_FILE, type PlanPlace } from './plan-place.ts'
+import { isSecuredStandalone, standaloneSecurity } from './standalone-security.ts'
 
 type Entries = (readonly [string, string])[]
 
@@ -118,12 +120,11 @@ export function tokenUrls({ source, destination }: PlanDraft): Entries {
 
 const addressOf = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
 
-/** Without TLS, a single node and the nodes on this machine are managed from their own host. */
-export const hasLoopbackRest = ({ nodes, request }: PlanDraft): boolean =>
-  !request.restTls && (nodes.length === 1 || request.nodes.length === 0)
-
-export const restUrlOf = (plan: PlanDraft, { host, restPort }: NodeAddress): string =>
-  `${plan.request.restTls ? 'https' : 'http'}://${addressOf(hasLoopbackRest(plan) ? '127.0.0.1' : host, restPort)}`
+/** Without TLS, the REST API listens only on loopback, so that no password crosses the network. */
+export const restUrlOf = ({ request }: PlanDraft, { host, restPort }: NodeAddress): string =>
+  request.restTls
+    ? `https://${addressOf(host, restPort)}`
+    : `http://${addressOf(request.nodes.length > 1 && isLoopback(host) ? host : '127.0.0.1', restPort)}`
 
 /** A joined node's REST API would otherwise demand client certificates if the brokers do. */
 export const NO_CLIENT_CERTIFICATE = ['listener.name.rest.ssl.client.auth', 'none'] as const
@@ -163,7 +164,10 @@ function ofMode(plan: PlanDraft, node: NodeAddress): Entries {
   const { destination, choice, estimates, place } = plan
   const nodeId = plan.nodeIds[plan.nodes.indexOf(node)]
   const data = ['log.dirs', join(dataRootOf(plan), `data-${nodeId}`)] as const
-  if (!destination) return [['node.id', String(nodeId)], ['listeners', `PLAINTEXT://${kafkaAddressOf(node)}`], data]
+  if (!destination) {
+    const [protocol, security] = isSecuredStandalone(plan) ? ['SASL_SSL', standaloneSecurity(plan)] : ['PLAINTEXT', []]
+    return [['node.id', String(nodeId)], ['listeners', `${protocol}://${kafkaAddressOf(node)}`], data, ...security]
+  }
   if (choice.mode === 'client')
     return [
       ['destination.bootstrap.servers', destination.access.bootstrapServers],

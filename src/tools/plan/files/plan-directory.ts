@@ -2,11 +2,12 @@
 
 import { randomBytes } from 'node:crypto'
 import { chmod, chown, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { checkRemoval, type RemovalEvidence } from '../../../core/vocabulary/evidence.ts'
 import { FAILBACK_DIRECTORY, withBothGrants } from '../failback.ts'
 import type { CheckedPlan, Failback, Plan, PlanDraft } from '../plan.ts'
 import {
+  ADMIN_FILE,
   BOTH_GRANTS_FILE,
   BOTH_HALVES_FILE,
   CHECKSUM_FILE,
@@ -22,11 +23,12 @@ import { grantScript, type Side, sidesToGrant, type UninstallScript, uninstallSc
 import { helmValues } from './helm-values.ts'
 import { linkEntry } from './link-entry.ts'
 import { nodeFiles } from './node-files.ts'
-import { restUrlOf } from './node-properties.ts'
-import { METRICS_PASSWORD_FILE } from './plan-place.ts'
+import { propertiesText, restUrlOf } from './node-properties.ts'
+import { ADMIN_PASSWORD_FILE, METRICS_PASSWORD_FILE } from './plan-place.ts'
 import { migrationRunbook } from './runbook.ts'
 import { scrapeConfig } from './scrape-config.ts'
 import { serviceUnit } from './service-unit.ts'
+import { adminSecurity, isSecuredStandalone } from './standalone-security.ts'
 import { bothHalvesScript, failbackPointer, standbyRunbook } from './standby-runbook.ts'
 
 export type FormatYaml = (data: object, comment: string) => string
@@ -75,6 +77,7 @@ export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<Wri
       'grants.sh': lacksGrants && grantScript(plan),
       [BOTH_GRANTS_FILE]: lacksGrants && back?.grants && grantScript(withBothGrants(plan), { name: BOTH_GRANTS_FILE }),
       [BOTH_HALVES_FILE]: failback && bothHalvesScript(),
+      [ADMIN_FILE]: isSecuredStandalone(plan) && adminFile(plan),
       'uninstall.sh': uninstall?.text,
     }
   })
@@ -89,6 +92,15 @@ export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<Wri
   const below = (names: readonly string[]): string[] => names.map(name => join(FAILBACK_DIRECTORY, name))
   return { names: [...first.names, ...below(second.names)], kept: [...first.kept, ...below(second.kept)] }
 }
+
+const adminFile = (plan: PlanDraft): string =>
+  `# The administrator of the standalone node, for --command-config of Kafka's tools.\n${propertiesText(
+    new Map([
+      ['config.providers', 'file'],
+      ['config.providers.file.class', 'org.apache.kafka.common.config.provider.FileConfigProvider'],
+      ...adminSecurity(plan),
+    ]),
+  )}`
 
 /** The scripts in failback/. */
 async function wayBackOf(
@@ -137,7 +149,14 @@ async function writeDirectory(
   const { files, kept } = keepingEdits(planned, mayStay)
   const ofPlan = new Map([...earlier.ofPlan].filter(([name]) => !kept.includes(name)))
   await replaceFiles(directory, { ...earlier, ofPlan }, files)
-  const secrets = ['secret.key', 'users', METRICS_PASSWORD_FILE]
+  const { restTls, mode } = plan.request
+  const secrets = [
+    'secret.key',
+    'users',
+    METRICS_PASSWORD_FILE,
+    ...(mode === 'standalone' ? [ADMIN_PASSWORD_FILE] : []),
+    ...(restTls?.isGenerated ? [restTls.keyStore, restTls.ca ?? []].flat().map(path => basename(path)) : []),
+  ]
   return { names: [...kept, ...files.keys(), ...secrets].filter(name => name !== CHECKSUM_FILE), kept }
 }
 

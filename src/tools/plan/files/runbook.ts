@@ -8,6 +8,7 @@ import { CLIENT_MODE_GUARANTEE } from '../../../node/client/client-nodes.ts'
 import { dependenciesOf } from '../client-references.ts'
 import type { CheckedPlan, Plan } from '../plan.ts'
 import { hasTopicWildcard } from '../scan/cluster-scan.ts'
+import { ADMIN_FILE } from './earlier-files.ts'
 import {
   adminFileOf,
   principalVariableOf,
@@ -21,6 +22,7 @@ import {
 import { nodeFileOf } from './node-files.ts'
 import { kafkaAddressOf, listenersOf, nodeProperties, restUrlOf } from './node-properties.ts'
 import { BROKER_FILE } from './plan-place.ts'
+import { isSecuredStandalone } from './standalone-security.ts'
 
 export interface Step {
   readonly title: string
@@ -85,7 +87,7 @@ export function headOf({ request, source, choice, findings, hidesTopics }: Plan)
   ]
 }
 
-export const destinationOf = ({ destination, nodes: [node] }: CheckedPlan): string =>
+export const destinationOf = ({ destination, nodes: [node] }: Pick<CheckedPlan, 'destination' | 'nodes'>): string =>
   destination?.access.bootstrapServers ?? (node ? kafkaAddressOf(node) : '')
 
 const PERMISSION_PAGES: Readonly<Record<Side, string>> = {
@@ -152,28 +154,37 @@ export function hostsText(plan: CheckedPlan): string {
     isJoined && `Brokers and clients must reach ${addresses.join(', ')}.`,
     listeners.some(({ protocol }) => protocol.endsWith('SSL')) &&
       "The key store must have a certificate for the node's host.",
-    !destination && `Clients reach it at ${destinationOf(plan)}, without authentication (docs/reference/security.md).`,
-    restTls
-      ? `On each host, \`${restTls.keyStore}\` must have the key and the certificate of that host.`
-      : request.nodes.length > 1 &&
-        'The REST API uses HTTP, so keep it on a private network, or plan with `--rest-keystore`.',
-    restTls?.ca && `In a terminal, first run \`export NODE_EXTRA_CA_CERTS=${shellWord(restTls.ca)}\`.`,
+    !destination &&
+      (isSecuredStandalone(plan)
+        ? `Clients reach it at ${destinationOf(plan)} with SASL_SSL${restTls?.ca ? `, and must trust \`${restTls.ca}\`` : ''}. Create their SCRAM users with \`kafka-configs\`. The administrator's client file is \`${join(request.directory, ADMIN_FILE)}\`.`
+        : `Only clients on its own host reach it, at ${destinationOf(plan)} and without authentication. For other clients, plan again with \`--node HOST\`.`),
+    restTls &&
+      (restTls.isGenerated
+        ? `The plan has generated the nodes' certificate, so each host needs the plan's directory at \`${place.directory}\`.`
+        : `On each host, \`${restTls.keyStore}\` must have the key and the certificate of that host.`),
     `Back up \`${join(request.directory, 'secret.key')}\`.`,
   ]
     .filter(Boolean)
     .join(' ')
 }
 
-export const serverBlocks = ({ plan, file }: Writing): string[] =>
-  plan.nodes.map((_, index) => block(`lockstep server --config ${file(nodeFileOf(plan, index))}`))
+/** The nodes call each other's REST API, so they must trust its CA. */
+function serverCommand({ plan, file }: Writing, index: number): string {
+  const ca = plan.request.restTls?.ca
+  const trust = ca === undefined ? '' : `NODE_EXTRA_CA_CERTS=${shellWord(ca)} `
+  return `${trust}lockstep server --config ${file(nodeFileOf(plan, index))}`
+}
+
+export const serverBlocks = (writing: Writing): string[] =>
+  writing.plan.nodes.map((_, index) => block(serverCommand(writing, index)))
 
 /** Without `checks`, the text only mentions the check. */
 export function startStep(writing: Writing, { checks = true } = {}): Step {
-  const { plan, file } = writing
+  const { plan } = writing
   const { nodes, check } = plan
   const parts = [
     `${hostsText(plan)}${checks ? ' The check names every problem, with its remedy.' : ''}`,
-    checks && block(`lockstep server --config ${file(nodeFileOf(plan, 0))} --check`),
+    checks && block(`${serverCommand(writing, 0)} --check`),
     `Start ${nodes.length === 1 ? 'the node in its own terminal' : `the nodes on ${listed([...new Set(nodes.map(({ host }) => host))])}, each in its own terminal`}, and wait for \`the node is ready\`. For a service, see docs/production.md${check.chartProblems.length === 0 ? ', or use `values.yaml` with Helm' : ''}.`,
     ...serverBlocks(writing),
   ]

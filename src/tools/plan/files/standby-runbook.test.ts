@@ -4,7 +4,6 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { unreachableNodes } from '../failback.ts'
 import type { Plan } from '../plan.ts'
 import type { NodeAddress } from '../plan-request.ts'
 import { writePlan } from './plan-directory.ts'
@@ -117,22 +116,4 @@ test('a runbook without a way back says so below its title, and offers no comman
   const runbook = await (await written({ ...(await longestPlan(t)), failback: undefined }))('RUNBOOK.md')
   match(runbook, /^# .*\n\n\*\*This standby has no failback and no switchover\.\*\*/)
   deepStrictEqual(cycleOf(runbook).slice(-3), ['lockstep apply', 'lockstep drill', 'lockstep failover'])
-})
-
-test('a node that only its own host can reach gets a warning with a remedy', () => {
-  const warningOf = (own: NodeAddress[], peers: NodeAddress[], restTls?: object): string => {
-    const [plan, swapped] = [own, peers].map(nodes => ({ nodes, request: { nodes, restTls } }) as unknown as Plan)
-    return plan && swapped
-      ? unreachableNodes(plan, swapped)
-          .map(({ message, hint }) => `${message} ${hint}`)
-          .join()
-      : ''
-  }
-  const [pair, single] = [nodesOf('west1', 'west2'), nodesOf('west1')]
-  match(warningOf(pair, nodesOf('east1')), /on east1 listens.*--rest-keystore.*ssh -N -L 8090:127\.0\.0\.1:8090 east1$/)
-  match(warningOf(single, nodesOf('east1:9000')), /run the commands on west1, .* 9000:127\.0\.0\.1:9000 east1$/)
-  match(warningOf(single, nodesOf('east1')), /its own port: --source-node east1:8190$/)
-  match(warningOf(single, nodesOf('east1', 'east2')), /run the commands on west1\.$/)
-  strictEqual(warningOf(single, nodesOf('east1'), { keyStore: '/rest.pem' }), '')
-  strictEqual(warningOf(pair, nodesOf('127.0.0.1')), '')
 })

@@ -27,6 +27,7 @@ import {
   type Writing,
   writingOf,
 } from './runbook.ts'
+import { isSecuredStandalone } from './standalone-security.ts'
 
 /** `here` addresses the files and nodes of the destination, and `back` those of the source, if it has any. */
 interface Sides {
@@ -112,9 +113,9 @@ function linkStep(here: Writing<Plan>): Step {
   return { title: 'Create the link', parts }
 }
 
-/** The standalone node of a plan authenticates no client, so the source's users need no credentials there. */
-const acceptedOf = ({ destination, findings }: Plan): string =>
-  !destination && findings.some(({ code }) => code === 'CREDENTIALS_NOT_COPIED')
+/** A standalone node on loopback authenticates no client, so the source's users need no credentials there. */
+const acceptedOf = (plan: Plan): string =>
+  !plan.destination && !isSecuredStandalone(plan) && plan.findings.some(({ code }) => code === 'CREDENTIALS_NOT_COPIED')
     ? ' --accept CREDENTIALS_NOT_COPIED'
     : ''
 
