@@ -28,6 +28,7 @@ import { deleteLink } from './operations/links/delete-link.ts'
 import { checkDefinition, definitionOf } from './operations/links/link-definition.ts'
 import { moveGroup } from './operations/links/move-group.ts'
 import { resetSecretKey } from './operations/links/reset-secret-key.ts'
+import { restoreAcls } from './operations/links/restore-acls.ts'
 import { runTask } from './operations/links/run-task.ts'
 import { sourceTopics } from './operations/links/source-topics.ts'
 import { MirrorFences } from './operations/mirror-fences.ts'
@@ -70,7 +71,7 @@ import { MirrorTopicConfigs } from './state/mirror-topic-configs.ts'
 import { isFetched } from './state/records/mirror-phase.ts'
 import { decodeStateRecord, reservedIdsStateRecord } from './state/records/record-codec.ts'
 import { StateJournal } from './state/state-journal.ts'
-import { ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
+import { deletedAclViews, ownedAclViews, withheldAclChangeViews } from './views/acl-view.ts'
 import { groupOffsetViews } from './views/group-view.ts'
 import { LagHistory } from './views/lag-history.ts'
 import { lagViews } from './views/lag-view.ts'
@@ -118,6 +119,8 @@ export class Engine implements api.LinkEngine {
   readonly listGroupOffsets = this.#query(groupOffsetViews)
   readonly listOwnedAcls = this.#query(ownedAclViews)
   readonly listWithheldAclChanges = this.#query(withheldAclChangeViews)
+  readonly listDeletedAcls = this.#query(deletedAclViews)
+  readonly restoreAcls = this.#operation(restoreAcls)
   readonly runTask = this.#query(runTask)
   readonly #coordinatorship: Coordinatorship
   #unsubscribe: (() => void) | undefined
@@ -394,9 +397,16 @@ export class Engine implements api.LinkEngine {
         this.#context.logger.error('a state record cannot be read', { reason: change.reason })
       // Epoch, recovery and cut records are frequent, and need no reconciliation.
       if (
-        !['source-epochs', 'recovery', 'cut', 'common-acl', 'group-configs', 'coordinator', 'reserved-ids'].includes(
-          change.kind,
-        )
+        ![
+          'source-epochs',
+          'recovery',
+          'cut',
+          'common-acl',
+          'kept-acl',
+          'group-configs',
+          'coordinator',
+          'reserved-ids',
+        ].includes(change.kind)
       )
         matters = true
     }

@@ -79,6 +79,7 @@ const EXEMPT: Record<string, readonly string[]> = {
     'src/kafka/client/partition-requests.ts deleteRecords',
   ],
   "copies the source's ACLs that the operator has selected": ['src/link/tasks/acls/acl-sync.ts create'],
+  'restores deleted ACLs that the operator has named': ['src/link/operations/links/restore-acls.ts restoreAcls'],
   'creates a marker, which no client matches': ['src/link/operations/restore/replace-write-block.ts markAsWriteBlock'],
   'changes only what Lockstep keeps for itself': [
     'src/cli/commands/tail/export-range.ts writeDurably',

@@ -27,6 +27,16 @@ const group = (partition: number, change: object) => ({
   ...change,
 })
 
+const DELETED_ACL = {
+  resource_type: 'TOPIC',
+  resource_name: 'orders',
+  pattern_type: 'LITERAL',
+  principal: 'User:billing',
+  host: '*',
+  operation: 'READ',
+  permission: 'ALLOW',
+}
+
 export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
   'GET /links/west/groups': list([
     group(0, {}),
@@ -52,19 +62,23 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
       reason: 'id 7 means another schema at the destination',
     },
   ]),
-  'GET /links/west/acls': list([
-    {
-      link_name: 'west',
-      resource_type: 'TOPIC',
-      resource_name: 'orders',
-      pattern_type: 'LITERAL',
-      principal: 'User:app',
-      host: '*',
-      operation: 'READ',
-      permission: 'ALLOW',
-      has_login: false,
-    },
-  ]),
+  'POST /links/west/acls:restore': { data: [DELETED_ACL] },
+  'GET /links/west/acls': {
+    deleted_acls: [{ ...DELETED_ACL, deleted_time_ms: 1_700_000_000_000 }],
+    ...list([
+      {
+        link_name: 'west',
+        resource_type: 'TOPIC',
+        resource_name: 'orders',
+        pattern_type: 'LITERAL',
+        principal: 'User:app',
+        host: '*',
+        operation: 'READ',
+        permission: 'ALLOW',
+        has_login: false,
+      },
+    ]),
+  },
   'GET /consumer-groups': list([
     { consumer_group_id: 'billing', is_simple: false, partition_assignor: 'range', state: 'STABLE', type: 'CLASSIC' },
   ]),

@@ -106,6 +106,10 @@ export const CASES: Readonly<Record<string, readonly Case[]>> = {
   'consumer-group list': read('consumer-group list'),
   'consumer-group lag': read('consumer-group lag billing'),
   'acl list': read('acl list --link west'),
+  'acl restore': [
+    ...read('acl restore --link west', 'acl restore --link west --since 2h'),
+    ...asking('acl restore --link west --principal User:billing'),
+  ],
   'schema list': read('schema list --link west', 'schema list --link west --state broken'),
   'topic list': read('topic list'),
   'topic describe': read('topic describe orders', 'topic describe orders --all-configs'),

@@ -1,7 +1,7 @@
 /** Rows of `lockstep group ...`, `consumer-group ...`, `acl ...` and `schema ...`. */
 import { subjectStates } from '../../core/vocabulary/link-states.ts'
 import type { CommandRow } from '../command-row.ts'
-import { ACCEPT, FORCE, link } from './options.ts'
+import { ACCEPT, DRY_RUN, FORCE, link } from './options.ts'
 
 export const GROUP_COMMANDS: readonly CommandRow[] = [
   {
@@ -45,6 +45,20 @@ export const GROUP_COMMANDS: readonly CommandRow[] = [
     text: 'list the ACLs that a link has synced, and the changes that it withholds',
     options: [link('the link'), { flags: '--withheld', text: 'list only the changes that the link withholds' }],
     load: async () => (await import('../commands/acl/list.ts')).listAcls,
+  },
+  {
+    path: 'acl restore',
+    text: 'show the ACLs that a link has deleted, and restore the selected ones',
+    options: [
+      link('the link'),
+      { flags: '--principal <principal>', text: 'restore the ACLs of this principal, such as User:app' },
+      { flags: '--since <time>', text: 'restore the ACLs that were deleted within this time, such as 2h' },
+      { flags: '--all', text: 'restore every deleted ACL, including those of revoked users' },
+      DRY_RUN,
+      FORCE,
+    ],
+    examples: ['acl restore --link west', 'acl restore --link west --since 2h'],
+    load: async () => (await import('../commands/acl/restore.ts')).restoreAcls,
   },
   {
     path: 'schema list',

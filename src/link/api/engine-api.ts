@@ -1,5 +1,6 @@
 /** The API that the link engine offers to REST: requests and views. Names follow the REST fields. */
 
+import type { AclWords } from '../../core/acl-command.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import type { Finding } from '../../core/vocabulary/findings.ts'
 import type { GroupSyncState } from '../../core/vocabulary/link-states.ts'
@@ -391,7 +392,13 @@ export interface OwnedAclView {
   readonly hasLogin: boolean | null
 }
 
-/** A change at the source that ACL sync has not applied, for the sake of a stopped mirror. */
+/** An ACL that a link has deleted from this cluster. */
+export interface DeletedAclView {
+  readonly acl: AclWords
+  readonly timeMs: number
+}
+
+/** A change that ACL sync leaves to the operator. */
 export interface WithheldAclChangeView {
   readonly change: 'CREATE' | 'DELETE'
   readonly acl: Omit<OwnedAclView, 'hasLogin'>
@@ -477,6 +484,10 @@ export interface LinkEngine {
   listOwnedAcls(link: string): OwnedAclView[]
   /** In an order that never widens access when they are applied. Undefined until the source's ACLs are read. */
   listWithheldAclChanges(link: string): WithheldAclChangeView[] | undefined
+  /** The oldest deletion first. */
+  listDeletedAcls(link: string): DeletedAclView[]
+  /** Creates those of the ACLs that the link has deleted, with the DENY entries that limit them. Resolves to them all. */
+  restoreAcls(link: string, acls: readonly AclWords[]): Promise<AclWords[]>
   /** In the order of their names, as of the last round of schema sync. */
   listSubjects(link: string): readonly SubjectView[]
   /** The rows of the mirrors that a failover has stopped, in the order of their names. */

@@ -313,6 +313,11 @@ export const linkErrors = {
       `The ${d.action} of mirror topic '${d.topic}' was accepted but has not finished (${d.step}): ${d.reason}.`,
     hint: () => 'The node retries until it succeeds. Describe the mirror to see its progress.',
   },
+  ACL_NOT_RESTORED: {
+    ...invalid,
+    message: (d: { reason: string }) =>
+      `This cluster has refused ${d.reason}. Remove the cause, and repeat the request for the remaining ACLs.`,
+  },
   GROUP_NOT_ADOPTABLE: {
     ...invalid,
     message: (d: { group: string; reason: string }) => `Group '${d.group}' cannot be adopted: ${d.reason}.`,

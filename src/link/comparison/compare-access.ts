@@ -42,6 +42,8 @@ export interface AccessComparison {
   readonly resources: readonly UsedResource[]
   /** True if the link does not select this group or prefix of the source, and no such group has members. */
   readonly isUnusedGroup?: ((name: string, isPrefix: boolean) => boolean) | undefined
+  /** The principals that exist at only one of the two sites. One of them can take the place of another. */
+  readonly sitePrincipals?: ReadonlySet<string>
   /** What the link puts in front of the names of groups. */
   readonly groupPrefix: string
   /** The status of a certain lockout. With INFO, the operator has accepted every loss of access without an ACL. */
@@ -134,9 +136,11 @@ export function compareAccess(comparison: AccessComparison): Finding[] {
       type === 'GROUP' && comparison.isUnusedGroup?.(sourceName.replace(ANY_REST, ''), sourceName.endsWith(ANY_REST))
     const status = isUnused ? 'INFO' : 'WARNING'
     if (pair.here.kind === 'unknown') return [pair, isNeeded ? [unknownDefault(status)] : []] as const
+    // ACL sync narrows or withholds a wildcard. Only tools need its other operations.
+    const operations = sourceName === ANY_REST ? TYPES[type].use : ~0
     return [
       pair,
-      changes(context, pair, { operations: ~0, lossesOf: isUser }).map((each): Difference => ({ ...each, status })),
+      changes(context, pair, { operations, lossesOf: isUser }).map((each): Difference => ({ ...each, status })),
     ] as const
   })
   return [...merged([...ofResources, ...ofPatterns], comparison), ...iamFindings(comparison)]
@@ -275,7 +279,7 @@ const whoIs = ({ principal, host }: Requester): string => (host === ANY_HOST ? p
 
 /** The losses and gains of each class of clients. With `lossesOf`, only the losses of those principals. */
 function changes(
-  { source, destination, known, lockout }: Context,
+  { source, destination, known, lockout, sitePrincipals }: Context,
   { type, there, here }: Pair,
   {
     operations,
@@ -296,6 +300,10 @@ function changes(
     const { principal, host } = requester
     if (isOwn(source, principal) || lossesOf?.(principal) === false) return []
     let { lost, gained } = changed(requester)
+    if (sitePrincipals?.has(principal)) {
+      gained = 0
+      for (const other of requestersOf(here)) if (sitePrincipals.has(other.principal)) lost &= ~allowed(here, other)
+    }
     if (lost === 0 && gained === 0) return []
     // A change that applies to every principal or host is reported once.
     for (const wider of [UNNAMED, { principal, host: ANY_HOST }, { principal: EVERYONE, host }]) {

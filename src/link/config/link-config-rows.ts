@@ -111,6 +111,16 @@ const syncRows = {
       "SELECTION creates only the ACLs of the link's topics, and of their principals' selected groups and transactional ids. " +
       'It narrows wildcards and prefixes to the selection. ALL copies every ACL that acl.filters selects as it is.',
   }),
+  'acl.sync.site.principals': listRow({
+    default: [],
+    check: items => {
+      const wrong = items.find(item => !/^[^:]+:./.test(item) || item === 'User:*')
+      return wrong && `has ${wrong}, which is not a single principal such as User:orders-east`
+    },
+    doc:
+      'The principals that exist at only one of the two sites. The link never copies their ALLOW entries, and never deletes ' +
+      'the ones that you have created. In a name with commas, write each comma as %2C.',
+  }),
   'consumer.offset.sync.enable': booleanRow({
     default: false,
     doc: 'Syncs group offsets. Setting it to false clears the filters.',

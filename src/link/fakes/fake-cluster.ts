@@ -297,7 +297,7 @@ export class FakeCluster {
             : { kind: 'no-authorizer' },
         scramUsers: new Map([['known', [1]]]),
         quotas: [],
-        ownPrincipals: [],
+        ownPrincipals: ['User:node'],
         usesIam: false,
       }),
       groups: { ...readableGroups(this.groups), retentionMs: 10 * 60_000 },

@@ -80,6 +80,8 @@ export class LinkRuntime {
   readonly autoCreation = new AutoCreation()
   readonly withheldAclChanges: WithheldChanges = { latest: undefined }
   #lastAclRound = noLastRound()
+  /** The names under which a bidirectional link authenticates at its peer, for the status topic. */
+  users: readonly string[] | undefined
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
@@ -356,6 +358,11 @@ export class LinkRuntime {
       sets: this.sets,
       withheldAclChanges: this.withheldAclChanges,
       lastAclRound: () => this.#lastAclRound,
+      noteUsers: users => {
+        const isNew = String(users) !== String(this.users ?? [])
+        if (isNew) this.users = users
+        return isNew
+      },
       writes: this.#writes,
       sides: this.sides,
       selection: this.selection,

@@ -74,6 +74,8 @@ export interface TaskedLink {
   readonly sets: LinkSets
   readonly withheldAclChanges: WithheldChanges
   readonly lastAclRound: () => LastRound
+  /** Returns true if the names differ from the published ones. */
+  readonly noteUsers: (users: readonly string[]) => boolean
   readonly writes: SyncWrites
   readonly sides: () => PrimarySides
   readonly selection: () => SharedSelection
@@ -341,6 +343,9 @@ function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'
   return async signal => {
     const record = parts.desired.link(link.linkId)
     if (!record) return []
+    // The peer's ACL sync must not take the grants of this link for an application's.
+    const users = await link.source.admin.ownUserNames().catch(() => undefined)
+    if (users && link.noteUsers(users)) parts.published().catch(() => {})
     const view = await link.status.newest()
     const errors = await checkPeer(parts, view, record)
     // After a switch, the primary's new topics need not wait for the next period.

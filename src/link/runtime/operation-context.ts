@@ -20,8 +20,6 @@ export interface OperationContext extends EngineParts {
   readonly throttledCreations: ThrottledCreations
   /** Resolves when one reconciler round has applied the current records. */
   reconcile(): Promise<void>
-  /** Resolves when the current state is published to other clusters. */
-  published(): Promise<void>
 }
 
 export const linkQueue = (linkId: string): string => `link/${linkId}`

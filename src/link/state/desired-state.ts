@@ -7,6 +7,7 @@ import type { ClearedOffset, ClearedOffsetsRecord } from './records/cleared-offs
 import type { CutRecord } from './records/cut-record.ts'
 import type { GroupConfigsRecord } from './records/group-configs-record.ts'
 import type { GroupOffsetsRecord, WrittenOffset } from './records/group-offsets-record.ts'
+import type { KeptAclRecord } from './records/kept-acl-record.ts'
 import type { KeptOffsetsRecord } from './records/kept-offsets-record.ts'
 import type { LinkRecord } from './records/link-record.ts'
 import type { MirrorCreationRecord } from './records/mirror-creation-record.ts'
@@ -21,6 +22,7 @@ import {
   cutKey,
   groupConfigsKey,
   groupOffsetsKey,
+  keptAclKey,
   keptOffsetsKey,
   linkKey,
   mirrorCreationKey,
@@ -51,6 +53,7 @@ export class DesiredState {
   readonly #keptOffsets = new Map<string, KeptOffsetsRecord>()
   readonly #ownedAcls = new Map<string, OwnedAclRecord>()
   readonly #commonAcls = new Map<string, OwnedAclRecord>()
+  readonly #keptAcls = new Map<string, KeptAclRecord>()
   readonly #recoveries = new Map<string, RecoveryRecord>()
   readonly #cuts = new Map<string, CutRecord>()
   readonly #unreadable = new Map<string, UnreadableRecord>()
@@ -109,6 +112,10 @@ export class DesiredState {
       case 'common-acl': {
         const { linkId, acl } = change.record
         return this.#readable(commonAclKey(linkId, aclText(acl)), text => this.#commonAcls.set(text, change.record))
+      }
+      case 'kept-acl': {
+        const { linkId, acl } = change.record
+        return this.#readable(keptAclKey(linkId, aclText(acl)), text => this.#keptAcls.set(text, change.record))
       }
       case 'group-configs': {
         const { linkId, group } = change.record
@@ -291,6 +298,11 @@ export class DesiredState {
     return this.#commonAcls.has(stateKeyText(commonAclKey(linkId, aclText(acl))))
   }
 
+  /** The ACLs that the link has deleted, and those that its source has lost. */
+  keptAcls(linkId: Uuid): KeptAclRecord[] {
+    return [...this.#keptAcls.values()].filter(record => record.linkId === linkId)
+  }
+
   /** Why this link must not act: a record about it or its mirrors is unreadable. Undefined if it may act. */
   problemOf(linkId: Uuid): string | undefined {
     if (this.#garbage !== undefined) return this.#garbage
@@ -348,6 +360,7 @@ export class DesiredState {
       this.#keptOffsets.delete(text)
       this.#ownedAcls.delete(text)
       this.#commonAcls.delete(text)
+      this.#keptAcls.delete(text)
       this.#recoveries.delete(text)
       this.#cuts.delete(text)
       if (!this.#epochs.delete(text)) return

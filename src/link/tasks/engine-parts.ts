@@ -65,6 +65,8 @@ export interface EngineParts {
   readonly undisturbed: () => Promise<void>
   /** True while `undisturbed` would wait. */
   readonly expectsLateRequests: () => boolean
+  /** Resolves when the current state is published to other clusters. */
+  readonly published: () => Promise<void>
   /** How long a reverse waits for transactions that are open in the topic. */
   readonly reverseTransactionWaitMs: number
   /** Why new connections fail because of this node's own credentials. */

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { aclsOf, createAcls, deleteAcls, hasAcl, parse } from '../fakes/acl-notation.ts'
-import { ALL, linked, REVERSE } from '../fakes/linked-pair.ts'
+import { ALL, GRANTS, linked, REVERSE } from '../fakes/linked-pair.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { STANDBY_HALF } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
@@ -117,3 +117,121 @@ for (const times of [0, 2])
     await pair.act(east, REVERSE, { selection: { names: ['shop.a'] } })
     for (const side of [east, west]) assertAclsOf('bob', side, [])
   })
+
+const errorsOf = ({ engine }: PeerCluster): string =>
+  JSON.stringify(engine.describeLink('twin').tasks.find(({ name }) => name === 'AclSync')?.errors)
+
+/** The cluster keeps its id. Its operator creates the topics again, as Strimzi does. */
+function loseDisks({ cluster }: PeerCluster, { recreates }: { readonly recreates: boolean }): void {
+  for (const topic of ['shop.a', 'shop.b']) {
+    cluster.deleteTopic(topic)
+    if (recreates) cluster.addTopic(topic, 2)
+  }
+  if (recreates) cluster.addTopic('shop.new', 1)
+  cluster.changeAcls(() => [])
+}
+
+for (const [times, isOneWay, recreates] of [
+  [0, true, false],
+  [0, true, true],
+  [0, false, true],
+  [1, false, true],
+] as const)
+  test(`a primary that returns empty has revoked nothing: ${JSON.stringify({ times, isOneWay, recreates })}`, async t => {
+    const pair = await linked(t, { isOneWay })
+    const [primary, standby] = times === 0 ? [pair.east, pair.west] : [pair.west, pair.east]
+    if (times > 0) await pair.act(primary, REVERSE)
+    loseDisks(primary, { recreates })
+    await pair.sync()
+    // By now, the link may have mirrored a new topic of the empty source.
+    await standby.start()
+    await pair.sync()
+    deepEqual(
+      GRANTS.filter(acl => !hasAcl(standby, acl)),
+      [],
+    )
+    match(errorsOf(standby), /The source has lost the link's topics, and 4 ACLs/)
+    equal(listed(standby)?.length, GRANTS.length)
+    createAcls(primary, ...GRANTS)
+    await pair.sync()
+    deepEqual([errorsOf(standby), listed(standby)], ['[]', []])
+  })
+
+test('the ACLs that an empty primary has lost outlast the failover', async t => {
+  const pair = await linked(t, { isOneWay: true })
+  loseDisks(pair.east, { recreates: false })
+  await pair.sync()
+  await pair.act(pair.west, 'failover')
+  deepEqual([GRANTS.filter(acl => !hasAcl(pair.west, acl)), errorsOf(pair.west)], [[], '[]'])
+})
+
+test('an ACL that is revoked together with one of several topics is deleted', async t => {
+  const pair = await linked(t)
+  pair.east.cluster.deleteTopic('shop.a')
+  deleteAcls(pair.east, GRANTS[0])
+  await pair.sync()
+  deepEqual([pair.has(GRANTS[0]), errorsOf(pair.west)], [[false, false], '[]'])
+})
+
+test('the link keeps what it deletes, and restores an ALLOW only with the DENY that limited it', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const acls = ['DENY eve READ TOPIC shop.a', 'ALLOW * READ TOPIC shop.*', GRANTS[1]]
+  createAcls(east, ...acls)
+  await pair.sync()
+  deleteAcls(east, ...acls)
+  await pair.sync()
+  await west.start()
+  const deleted = () => west.engine.listDeletedAcls('twin')
+  deepEqual(
+    deleted()
+      .map(({ acl }) => acl.principal)
+      .sort(),
+    ['User:*', 'User:ann', 'User:eve'],
+  )
+  const chosen = deleted().flatMap(({ acl }) => (acl.principal === 'User:*' ? acl : []))
+  const never = chosen.map(acl => ({ ...acl, principal: 'User:mallory' }))
+  equal((await west.engine.restoreAcls('twin', [...chosen, ...never])).length, 2)
+  await pair.sync()
+  deepEqual([acls.map(acl => hasAcl(west, acl)), deleted().length], [[true, true, false], 1])
+})
+
+test("a user with an ACL on Lockstep's names is revoked like any other", async t => {
+  const pair = await linked(t)
+  createAcls(pair.east, 'ALLOW ann WRITE TRANSACTIONAL_ID __lockstep*', 'ALLOW ann READ TOPIC __lockstep*')
+  await pair.act(pair.west, REVERSE)
+  deleteAcls(pair.west, GRANTS[0])
+  await pair.act(pair.east, REVERSE)
+  deepEqual(pair.has(GRANTS[0]), [false, false])
+})
+
+test("the grants of the peer's link stay, whatever the primary grants to that name", async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const grant = 'ALLOW link READ TOPIC shop.*'
+  east.asSource.admin.ownUsers = ['link']
+  await west.start()
+  for (const side of [east, west]) createAcls(side, grant)
+  await pair.act(west, REVERSE)
+  deleteAcls(west, grant)
+  await pair.sync()
+  deepEqual([pair.has(grant), await pair.warnings(east, 'ACCESS_REVOKED')], [[true, false], ''])
+})
+
+test('the ACLs of a principal that belongs to one site stay at that site', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const [ofEast, ofWest] = ['ALLOW app-east WRITE TOPIC shop.*', 'ALLOW app-west WRITE TOPIC shop.*']
+  createAcls(east, ofEast)
+  await pair.sync()
+  await configure(west, 'acl.sync.site.principals', 'User:app-east,User:app-west')
+  deleteAcls(west, ofEast)
+  await pair.sync()
+  match(await pair.warnings(west, 'ACCESS_LOST'), /User:app-east loses Write/)
+  createAcls(west, ofWest)
+  for (const side of [west, east]) {
+    for (const code of ['ACCESS_LOST', 'ACCESS_GAINED', 'ACCESS_REVOKED']) equal(await pair.warnings(side, code), '')
+    await pair.act(side, REVERSE)
+    deepEqual([ofEast, ofWest].flatMap(pair.has), [true, false, false, true])
+  }
+})

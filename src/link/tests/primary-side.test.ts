@@ -111,7 +111,7 @@ test('a restored cluster takes over what has changed while it was down', async t
 test("the standby keeps its nodes' grants, and the ACLs that the primary has never had", async t => {
   const { pair, primary, standby } = await switched(t, 1)
   const [ofNodes, ofStandby] = ['ALLOW node READ TOPIC shop.*', 'ALLOW eve READ TOPIC other']
-  createAcls(standby, ofNodes, ofStandby, 'ALLOW node READ TOPIC __lockstep*')
+  createAcls(standby, ofNodes, ofStandby)
   createAcls(primary, ofNodes)
   await pair.sync()
   deleteAcls(primary, ofNodes)

@@ -1,10 +1,11 @@
-/** Describes the ACLs that a link created, and the changes that it withholds, for REST. */
+/** Describes the ACLs that a link created or deleted, and the changes that it withholds, for REST. */
 
-import type { OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
+import type { DeletedAclView, OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
 import { aclText, aclWords } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
 import { isRefusal } from '../tasks/acls/acl-sync.ts'
+import { deletedAcls } from '../tasks/acls/known-acls.ts'
 import { stoppedMirrors } from '../tasks/acls/stopped-mirrors.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination'>
@@ -17,6 +18,12 @@ export function ownedAclViews(context: Context, link: string): OwnedAclView[] {
     JSON.stringify([row.resourceType, row.resourceName, row.principal, row.operation])
   return rows.sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
+
+/** Throws LINK_NOT_FOUND. */
+export const deletedAclViews = (context: Context, link: string): DeletedAclView[] =>
+  deletedAcls({ ...context, linkId: requireLink(context, link).linkId })
+    .sort((a, b) => a.timeMs - b.timeMs)
+    .map(({ acl, timeMs }) => ({ acl: aclWords(acl), timeMs }))
 
 /** Undefined if the changes are unknown. Throws LINK_NOT_FOUND. */
 export function withheldAclChangeViews(

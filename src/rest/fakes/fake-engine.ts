@@ -214,6 +214,13 @@ export class FakeEngine implements LinkEngine {
     return this.withheldAclChanges
   }
 
+  listDeletedAcls: LinkEngine['listDeletedAcls'] = () => []
+
+  restoreAcls: LinkEngine['restoreAcls'] = async (link, acls) => {
+    this.#record('restoreAcls', link, acls)
+    return [...acls]
+  }
+
   readBatches: LinkEngine['readBatches'] = async (link, request) => {
     this.#record('readBatches', link, request)
     return { batches: Buffer.alloc(0), nextOffset: request.toOffset, logStartOffset: 0, logEndOffset: request.toOffset }

@@ -1,9 +1,9 @@
-/** The ACLs that a link created (our own addition). */
+/** The ACLs that a link created or deleted (our own addition). */
 import { aclCommand } from '../../core/acl-command.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
-import { describeCluster } from '../ports.ts'
-import { aclFields, LinkAclDataList } from '../schemas/acls.ts'
+import { alterCluster, describeCluster } from '../ports.ts'
+import { aclFields, CreateAclsBody, LinkAclDataList, RestoredAcls } from '../schemas/acls.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
 
 const operation = operationsOf('links')
@@ -12,7 +12,7 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
   app.get(
     '/kafka/v3/clusters/:cluster_id/links/:link_name/acls',
     operation(
-      'List the ACLs that the link created, and the changes that it withholds for stopped mirrors',
+      'List the ACLs that the link created or deleted, and the changes that it withholds',
       LinkParams,
       LinkAclDataList,
     ),
@@ -37,7 +37,31 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
       return {
         ...listOf('KafkaLinkAclDataList', self, data),
         withheld_changes: withheld ?? null,
+        deleted_acls: context.engine
+          .listDeletedAcls(link)
+          .map(({ acl, timeMs }) => ({ ...aclFields(acl), deleted_time_ms: timeMs })),
       } satisfies LinkAclDataList
+    },
+  )
+
+  app.post(
+    '/kafka/v3/clusters/:cluster_id/links/:link_name/acls::restore',
+    operation('Restore ACLs that the link deleted, with the DENY entries that limited them', LinkParams, RestoredAcls, {
+      body: CreateAclsBody,
+    }),
+    async request => {
+      admitWhenReady(context, request, [alterCluster])
+      const chosen = request.body.data.map(row => ({
+        resourceType: row.resource_type,
+        resourceName: row.resource_name,
+        patternType: row.pattern_type,
+        principal: row.principal,
+        host: row.host,
+        operation: row.operation,
+        permission: row.permission,
+      }))
+      const restored = await context.engine.restoreAcls(request.params.link_name, chosen)
+      return { data: restored.map(aclFields) } satisfies RestoredAcls
     },
   )
 }

@@ -43,10 +43,18 @@ const WithheldAclChange = Type.Object({
 })
 export type WithheldAclChange = Static<typeof WithheldAclChange>
 
+const DeletedLinkAcl = Type.Object({ ...entry, deleted_time_ms: Type.Integer() })
+export type DeletedLinkAcl = Static<typeof DeletedLinkAcl>
+
+export const RestoredAcls = Type.Object({ data: Type.Array(Type.Object(entry)) })
+export type RestoredAcls = Static<typeof RestoredAcls>
+
 export const LinkAclDataList = Type.Object({
   ...list('KafkaLinkAclDataList', LinkAclData).properties,
   /** Null until the link coordinator has read the source's ACLs. Absent in the response of an older node. */
   withheld_changes: Type.Optional(nullable(Type.Array(WithheldAclChange))),
+  /** The ACLs that the link has deleted, the oldest first. Absent in the response of an older node. */
+  deleted_acls: Type.Optional(Type.Array(DeletedLinkAcl)),
 })
 export type LinkAclDataList = Static<typeof LinkAclDataList>
 

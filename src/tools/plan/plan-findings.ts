@@ -13,6 +13,7 @@ import type { CheckedPlan } from './plan.ts'
 import { hasHadNodes } from './scan/cluster-scan.ts'
 import { mayHaveGaps } from './scan/source-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
+import { siteFindings } from './site-principals.ts'
 
 type Facts = CheckedPlan
 
@@ -43,6 +44,7 @@ export function planFindings(plan: Facts): Finding[] {
     ...proposeSets(plan).findings,
     ...ofAccess(plan),
     ...accessFindings(plan),
+    ...siteFindings(plan),
   ].sort(worstFirst)
 }
 

@@ -75,6 +75,7 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('link list --context east', /127\.0\.0\.1:1\b/, { status: 4 }),
   invocation('context delete east', /east/),
   invocation('acl list --link west', /^No ACLs\.\n$/),
+  invocation('acl restore --link west', /^The link has deleted no ACLs\.\n$/),
   invocation('schema list --link west', /^The link does not sync schemas\./),
   invocation('drill --link west -o json', /"mirror_topics": \[\s+"orders",\s+"payments"\s+\]/, { later: true }),
   invocation('status --link west', /^Link +west \(one-way, so it has no failback\)\nProtected +YES\n/, { later: true }),

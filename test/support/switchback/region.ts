@@ -1,5 +1,6 @@
 /** One cluster of a bidirectional link, in any mode, with SASL, an authorizer and only the documented permissions. */
 import { strictEqual } from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
 import { lockstepAt } from '../../../src/cli/fakes/run-command.ts'
 import { messageOf } from '../../../src/core/errors.ts'
 import { clientNodeProperties, NODE_PERMISSIONS } from '../client-mode/client-fixture.ts'
@@ -173,6 +174,15 @@ export class Region {
   async restart(): Promise<void> {
     await Promise.all(this.#cluster?.nodes.map(broker => broker.start()) ?? [])
     await Promise.all(this.nodes.map(node => node.start()))
+  }
+
+  /** Kafka returns empty under its old cluster id, with only the grants of the peer's link. The nodes stay down. */
+  async loseDisks(): Promise<void> {
+    await this.kill()
+    const brokers = this.#cluster?.nodes ?? []
+    await Promise.all(brokers.map(({ dataDirectory }) => rm(dataDirectory, { recursive: true })))
+    await Promise.all(brokers.map(broker => broker.start()))
+    await eventually(() => this.grant(PEER_PERMISSIONS), { timeoutMs: 60_000 })
   }
 
   async diagnosis(): Promise<string> {

@@ -2,12 +2,12 @@
 
 import { linkPath } from '../../../admin/resource-paths.ts'
 import { printableLine } from '../../../core/printable.ts'
-import type { LinkAclData, LinkAclDataList, WithheldAclChange } from '../../../rest/schemas/acls.ts'
+import type { AclEntry, LinkAclDataList, WithheldAclChange } from '../../../rest/schemas/acls.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printData, printError, printRows, printText, printWarnings } from '../../output.ts'
 
-const COLUMNS: readonly Column<LinkAclData>[] = [
+export const ACL_COLUMNS: readonly Column<AclEntry>[] = [
   { heading: 'Principal', key: 'principal', fit: 'section', value: row => row.principal },
   { heading: 'Permission', key: 'permission', value: row => row.permission },
   { heading: 'Operation', key: 'operation', value: row => row.operation },
@@ -26,7 +26,7 @@ export const listAcls: CommandAction<{ link: string; withheld?: boolean }> = asy
     if (!changes) throw new Error(changes === null ? UNKNOWN : 'this node does not withhold ACL changes; upgrade it')
     return context.format === 'human' ? printWithheld(context, changes) : printData(context, changes)
   }
-  printRows(context, data, { columns: COLUMNS, empty: 'No ACLs.' })
+  printRows(context, data, { columns: ACL_COLUMNS, empty: 'No ACLs.' })
   if (context.format !== 'human') return
   if (changes?.length) {
     context.terminal.out('\n')

@@ -22,6 +22,7 @@ import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
 import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
+import { sitePrincipalsOf } from '../../tasks/acls/link-scope.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
 import { mayHaveMembers } from '../../tasks/groups/source-groups.ts'
@@ -95,7 +96,10 @@ export async function accessFindings(
       ],
     }),
   )
+  const sides = runtime.sides()
+  const sitePrincipals = sitePrincipalsOf(configs, sides)
   const comparison = {
+    sitePrincipals,
     source,
     destination,
     resources: [...ofTopics, ...groups.resources, ...writers.resources],
@@ -104,6 +108,8 @@ export async function accessFindings(
     lockout: options.allowLockout ? 'INFO' : (options.lockout ?? 'FAILED'),
     aclsCommand: ACLS_COMMAND,
   } as const
+  // Like Lockstep's own users, these need no credentials or quotas at the other site.
+  const ofUsers = { ...comparison, source: { ...source, ownPrincipals: [...source.ownPrincipals, ...sitePrincipals] } }
   const hasAcls = source.rules.kind !== 'unknown' && [source, destination].some(({ rules }) => rules.kind === 'acls')
   const unknown = (status: Finding['status'], subject: string, { problem }: Found): Finding[] =>
     hasAcls && problem !== undefined
@@ -122,9 +128,9 @@ export async function accessFindings(
       ...unknown('WARNING', 'groups', groups),
       ...unknown('INFO', 'transactional ids', writers),
     ],
-    users: compareUnmoved(comparison),
-    revokedUsers: revokedUsers(comparison),
-    revoked: revokedAccess(comparison, { ...context, linkId, configs, sides: runtime.sides() }),
+    users: compareUnmoved(ofUsers),
+    revokedUsers: revokedUsers(ofUsers),
+    revoked: revokedAccess(comparison, { ...context, linkId, configs, sides }),
   }
 }
 

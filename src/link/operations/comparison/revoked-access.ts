@@ -11,7 +11,6 @@ import type { AclBinding } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { aclsInScope } from '../../tasks/acls/acl-scope.ts'
 import { type AclVerdict, AclVerdicts, type VerdictParts } from '../../tasks/acls/acl-verdicts.ts'
-import { lockstepPrincipals } from '../../tasks/acls/known-acls.ts'
 import { linkScope } from '../../tasks/acls/link-scope.ts'
 import { isDeny, isPlaceholder } from '../../tasks/acls/withheld-acls.ts'
 
@@ -34,10 +33,7 @@ function presumedCopied(acls: readonly AclBinding[], link: LinkFacts): AclBindin
   const mayLackRecords = !configs.must('acl.sync.enable') || sides.peerSelection.length > 0
   if (!sides.isFormerPrimary || !mayLackRecords || text === undefined) return []
   const filters = parseAclFilters(text)
-  // The peer's link is among the users that have access to the cluster, and it leaves out its own ACLs.
-  const users = acls
-    .filter(acl => aclResourceTypes[acl.resourceType] === 'CLUSTER')
-    .map(({ principal }) => principal.replace(/^User:/, ''))
+  const users = sides.peer?.users ?? []
   return aclsInScope(acls, { ...linkScope(link, sides), users }).filter(acl => isAclSelected(filters, acl))
 }
 
@@ -53,13 +49,13 @@ export function revokedAccess(
   if (source.rules.kind !== 'acls' || destination.rules.kind !== 'acls') return []
   const [there, here] = [new EffectiveAccess(source.rules), new EffectiveAccess(destination.rules)]
   const { acls } = destination.rules
-  const { desired, linkId, sides } = link
+  const { sides } = link
   const verdicts = new AclVerdicts(link, {
     before: sides,
     sides,
     there: source.rules.acls,
     here: destination.rules,
-    lockstepPrincipals: lockstepPrincipals(acls),
+    nodePrincipals: destination.ownPrincipals,
   })
 
   /** Another entry of the source may grant the same, and a DENY of this cluster may override it. */
@@ -91,12 +87,20 @@ export function revokedAccess(
     return [{ ...finding('WARNING', 'ACLs', words(list)), code, commands }]
   }
 
-  const copies = acls.filter(acl => desired.ownsAcl(linkId, acl) && !verdicts.isThere(acl))
-  const revoked = [...verdicts.deletions(copies), ...verdicts.originals(presumedCopied(acls, link))]
-    .filter(verdict => verdict.fails === 'ACCESS_REVOKED' && givesMore(verdict))
-    .flatMap(({ acl }) => [acl, ...verdicts.coveringHere(acl)])
-  const texts = new Set(revoked.map(aclText))
+  const { lost = [], revoked = [] } = Object.groupBy(
+    verdicts.removals(presumedCopied(acls, link)).filter(one => one.fails === 'ACCESS_REVOKED' && givesMore(one)),
+    ({ rule }) => (rule === 'lostBySource' ? 'lost' : 'revoked'),
+  )
+  const texts = new Set(revoked.flatMap(({ acl }) => [acl, ...verdicts.coveringHere(acl)]).map(aclText))
   return [
+    // A failover needs these ACLs, so the finding has no commands that delete them.
+    ...report(
+      'ACCESS_REVOKED',
+      lost,
+      list =>
+        `The source has lost the link's topics, so it is unknown whether it has revoked these ACLs: ${list}. ` +
+        'This cluster keeps them for a failover.',
+    ).map(({ commands: _, ...found }) => found),
     ...report(
       'ACCESS_REVOKED',
       acls.filter(acl => texts.has(aclText(acl))).map(acl => ({ change: 'DELETE', acl })),

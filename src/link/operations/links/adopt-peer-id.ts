@@ -9,11 +9,12 @@ import { linkQueue, type OperationContext } from '../../runtime/operation-contex
 import {
   commonAclStateRecord,
   groupOffsetsStateRecord,
+  keptAclStateRecord,
   linkStateRecord,
   ownedAclStateRecord,
   tombstone,
 } from '../../state/records/record-codec.ts'
-import { commonAclKey, groupOffsetsKey, linkKey, ownedAclKey } from '../../state/records/state-key.ts'
+import { commonAclKey, groupOffsetsKey, keptAclKey, linkKey, ownedAclKey } from '../../state/records/state-key.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'journal' | 'linkChanges' | 'operations' | 'logger'>
 
@@ -49,11 +50,15 @@ function renamed({ desired }: Context, linkId: Uuid, peerId: Uuid): StateRecord[
   const common = desired
     .commonAcls(linkId)
     .flatMap(acl => [commonAclStateRecord({ linkId: peerId, acl }), tombstone(commonAclKey(linkId, aclText(acl)))])
+  const kept = desired
+    .keptAcls(linkId)
+    .flatMap(one => [keptAclStateRecord({ ...one, linkId: peerId }), tombstone(keptAclKey(linkId, aclText(one.acl)))])
   return [
     linkStateRecord({ ...link, linkId: peerId }),
     ...groups,
     ...acls,
     ...common,
+    ...kept,
     ...desired.groupDetailKeysOf(linkId).map(tombstone),
     tombstone(linkKey(linkId)),
   ]

@@ -62,6 +62,8 @@ const linkTable = message({
     topicFilters: optionalString({ tag: 3 }),
     aclFilters: optionalString({ tag: 4 }),
     keepsRetention: bool({ tag: 5 }),
+    users: list(string, { tag: 6 }),
+    sitePrincipals: list(string, { tag: 7 }),
   },
 })
 
@@ -159,7 +161,9 @@ const mirrorOf = ({ scope, name }: StateKey) => ({ linkId: scope, mirrorTopic: n
 const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusChange>> = {
   [statusKinds.cluster]: (key, body) => ({ kind: 'cluster', key, record: clusterTable.decode(body, version) }),
   [statusKinds.link]: (key, body) => {
-    return { kind: 'link', key, record: { linkId: key.scope, ...linkTable.decode(body, version) } }
+    const { users, sitePrincipals, ...link } = linkTable.decode(body, version)
+    const lists = { ...(users.length > 0 && { users }), ...(sitePrincipals.length > 0 && { sitePrincipals }) }
+    return { kind: 'link', key, record: { linkId: key.scope, ...link, ...lists } }
   },
   [statusKinds.mirror]: (key, body) => {
     const { deniedWriters, heldLimits, ...mirror } = mirrorTable.decode(body, version)

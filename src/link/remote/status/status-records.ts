@@ -27,6 +27,10 @@ export interface LinkStatus {
   readonly topicFilters?: string | undefined
   /** The `acl.filters` of a bidirectional link that syncs ACLs. */
   readonly aclFilters?: string | undefined
+  /** The names under which a bidirectional link authenticates at its peer. Absent if they are unknown. */
+  readonly users?: readonly string[]
+  /** The `acl.sync.site.principals` of a bidirectional link. Absent if there are none. */
+  readonly sitePrincipals?: readonly string[]
   /** The link syncs neither `retention.ms` nor `retention.bytes`. Releases before 0.7.0 do not publish it. */
   readonly keepsRetention?: boolean
   /** `cluster.link.paused`. */

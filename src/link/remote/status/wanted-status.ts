@@ -49,7 +49,9 @@ export interface WantedStatusParts {
   readonly destination: Pick<Destination, 'clusterId' | 'fence' | 'appender' | 'reverseLimits'>
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
   readonly chains: KnownChains
-  runtime(linkId: Uuid): { task(name: TaskName): WhatTask | undefined } | undefined
+  runtime(
+    linkId: Uuid,
+  ): { task(name: TaskName): WhatTask | undefined; readonly users?: readonly string[] | undefined } | undefined
 }
 
 interface WhatTask {
@@ -77,6 +79,7 @@ const syncedAcls = ({ mode, configs }: LinkRecord): string | undefined =>
   mode === 'BIDIRECTIONAL' && configs.get('acl.sync.enable') === 'true' ? configs.get('acl.filters') : undefined
 
 interface OfLink {
+  readonly users: readonly string[] | undefined
   readonly link: LinkRecord
   readonly problem: string | undefined
   readonly published: StateRecord
@@ -111,10 +114,14 @@ export class WantedStatus {
     const ofLinks = new Map<Uuid, OfLink>()
     for (const link of desired.links()) {
       const known = this.#ofLinks.get(link.linkId)
-      const problem = this.#parts.runtime(link.linkId)?.task('PeerCheck')?.errors[0]?.message
-      const isSame = known?.link === link && known.problem === problem
-      const published = isSame ? known.published : linkStatusRecord(linkStatus(link, problem))
-      ofLinks.set(link.linkId, { link, problem, published })
+      const runtime = this.#parts.runtime(link.linkId)
+      const users = runtime?.users
+      const problem = runtime?.task('PeerCheck')?.errors[0]?.message
+      const isSame = known?.link === link && known.problem === problem && known.users === users
+      const published = isSame
+        ? known.published
+        : linkStatusRecord({ ...linkStatus(link, problem), ...(users && { users }) })
+      ofLinks.set(link.linkId, { link, problem, users, published })
       wanted.set(stateKeyText(linkStatusKey(link.linkId)), published)
     }
     this.#ofLinks = ofLinks
@@ -214,6 +221,18 @@ function linkStatus(link: LinkRecord, problem: string | undefined): LinkStatus {
   const { linkId, name, mode, remoteClusterId, createdTimeMs, configs } = link
   const isPaused = new LinkConfigs(configs).must('cluster.link.paused')
   const filters = { groupFilters: syncedGroups(link), topicFilters: selectedTopics(link), aclFilters: syncedAcls(link) }
+  const sitePrincipals = mode === 'BIDIRECTIONAL' ? new LinkConfigs(configs).must('acl.sync.site.principals') : []
   const keepsRetention = syncsNoRetention(configs)
-  return { linkId, name, mode, remoteClusterId, createdTimeMs, ...filters, keepsRetention, isPaused, problem }
+  return {
+    linkId,
+    name,
+    mode,
+    remoteClusterId,
+    createdTimeMs,
+    ...filters,
+    sitePrincipals,
+    keepsRetention,
+    isPaused,
+    problem,
+  }
 }

@@ -15,20 +15,17 @@ export interface OwnedAclRecord {
 /** Newest version that is written and understood. */
 export const ownedAclVersion = 0
 
-const table = message({
-  name: 'LockstepOwnedAclValue',
-  versions: '0',
-  flexibleFrom: 0,
-  fields: {
-    resourceType: int8(),
-    resourceName: string(),
-    patternType: int8(),
-    principal: string(),
-    host: string(),
-    operation: int8(),
-    permissionType: int8(),
-  },
-})
+export const aclFields = {
+  resourceType: int8(),
+  resourceName: string(),
+  patternType: int8(),
+  principal: string(),
+  host: string(),
+  operation: int8(),
+  permissionType: int8(),
+}
+
+const table = message({ name: 'LockstepOwnedAclValue', versions: '0', flexibleFrom: 0, fields: aclFields })
 
 export const encodeOwnedAcl = ({ acl }: OwnedAclRecord): Buffer => table.encode(acl, ownedAclVersion)
 

@@ -21,6 +21,7 @@ import {
   type GroupOffsetsRecord,
   groupOffsetsVersion,
 } from './group-offsets-record.ts'
+import { decodeKeptAcl, encodeKeptAcl, type KeptAclRecord, keptAclVersion } from './kept-acl-record.ts'
 import {
   decodeKeptOffsets,
   encodeKeptOffsets,
@@ -58,7 +59,9 @@ import {
   GROUP_CONFIGS_KEY_PREFIX,
   groupConfigsKey,
   groupOffsetsKey,
+  KEPT_ACL_KEY_PREFIX,
   KEPT_OFFSETS_KEY_PREFIX,
+  keptAclKey,
   keptOffsetsKey,
   linkKey,
   mirrorCreationKey,
@@ -88,6 +91,7 @@ export type StateChangeRecord =
   | { readonly kind: 'kept-offsets'; readonly record: KeptOffsetsRecord }
   | { readonly kind: 'owned-acl'; readonly record: OwnedAclRecord }
   | { readonly kind: 'common-acl'; readonly record: OwnedAclRecord }
+  | { readonly kind: 'kept-acl'; readonly record: KeptAclRecord }
   /** The link that an unreadable record belongs to must stop acting. */
   | Undecoded
 
@@ -137,6 +141,9 @@ export const ownedAclStateRecord = (owned: OwnedAclRecord): StateRecord =>
 
 export const commonAclStateRecord = (common: OwnedAclRecord): StateRecord =>
   record(commonAclKey(common.linkId, aclText(common.acl)), ownedAclVersion, encodeOwnedAcl(common))
+
+export const keptAclStateRecord = (kept: KeptAclRecord): StateRecord =>
+  record(keptAclKey(kept.linkId, aclText(kept.acl)), keptAclVersion, encodeKeptAcl(kept))
 
 /** The no-op that a new coordinator commits before it decides anything. Version 1 carries the secret key id. */
 export const coordinatorStateRecord = (keyId?: string): StateRecord =>
@@ -192,6 +199,7 @@ function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
       if (key.name === recoveryKey(key.scope).name) return { kind: 'recovery', record: decodeRecovery(body, key.scope) }
       if (key.name.startsWith(COMMON_ACL_KEY_PREFIX))
         return { kind: 'common-acl', record: decodeOwnedAcl(body, key.scope) }
+      if (key.name.startsWith(KEPT_ACL_KEY_PREFIX)) return { kind: 'kept-acl', record: decodeKeptAcl(body, key.scope) }
       if (key.name.startsWith(GROUP_CONFIGS_KEY_PREFIX)) {
         const group = key.name.slice(GROUP_CONFIGS_KEY_PREFIX.length)
         return { kind: 'group-configs', record: decodeGroupConfigs(body, { linkId: key.scope, group }) }

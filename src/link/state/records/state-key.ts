@@ -97,6 +97,14 @@ export const commonAclKey = (linkId: Uuid, acl: string): StateKey => ({
   name: COMMON_ACL_KEY_PREFIX + acl,
 })
 
+export const KEPT_ACL_KEY_PREFIX = 'kept-acl/'
+
+export const keptAclKey = (linkId: Uuid, acl: string): StateKey => ({
+  ...coordinatorKey,
+  scope: linkId,
+  name: KEPT_ACL_KEY_PREFIX + acl,
+})
+
 export const GROUP_CONFIGS_KEY_PREFIX = 'group-configs/'
 
 export const groupConfigsKey = (linkId: Uuid, group: string): StateKey => ({

@@ -28,6 +28,10 @@ export interface AclState {
   readonly isCovered: boolean
   /** Its principal is recorded as one of this cluster's nodes, or as the peer's link. */
   readonly isOfLockstep: boolean
+  /** The operator has listed its principal in `acl.sync.site.principals`. */
+  readonly isOfOneSite: boolean
+  /** It has disappeared from a source that had none of the link's topics. */
+  readonly isLost: boolean
   /** Clients of this cluster's topics outside the link may need it. */
   readonly servesOthers: boolean
   /** The change could reduce access to a stopped mirror. */
@@ -59,6 +63,7 @@ const wideCopy = { record: 'owned', isTooWide: true, isDeny: false } as const
 export const ACL_RULES = {
   // Only the source has the entry.
   removedWideCopy: { when: { at: 'source', ...wideCopy }, action: 'leave' },
+  ofOtherSite: { when: { at: 'source', isOfOneSite: true, isDeny: false }, action: 'leave' },
   // A copy would outlive the revocation of the wider entry.
   covered: { when: { at: 'source', isCovered: true }, action: 'leave' },
   denyOfStopped: { when: { at: 'source', isDeny: true, harmsStopped: true }, action: 'withhold' },
@@ -83,11 +88,14 @@ export const ACL_RULES = {
   copyOfStopped: { when: { record: 'owned', harmsStopped: true, primary: 'local' }, action: 'withhold' },
   onlyAtPrimary: { when: { primary: 'local' }, action: 'leave' },
   copyAfterMigration: { when: { record: 'owned', harmsStopped: true, primary: 'shared', hasPeer: false }, action: 'withhold' },
+  // The source may have revoked it too, so a reverse must not copy it back unasked.
+  lostBySource: { when: { isLost: true }, action: 'withhold', fails: REVOKED },
   copyInUse: { when: { record: 'owned', harmsStopped: true }, action: 'withhold', fails: REVOKED },
   limitsWithheld: { when: { record: 'owned', needsWithheld: true }, action: 'withhold' },
   revokedCopy: { when: { record: 'owned' }, action: 'delete', fails: REVOKED },
   // From here on, an administrator of this cluster has created the entry.
   ofLockstep: { when: { isOfLockstep: true }, action: 'leave' },
+  ofThisSite: { when: { isOfOneSite: true }, action: 'leave' },
   afterMigration: { when: { primary: 'shared', hasPeer: false }, action: 'leave' },
   ofOneWayLink: { when: { hasPeer: false }, action: 'report', fails: REVOKED },
   noSinglePrimary: { when: { primary: 'shared' }, action: 'report', fails: REVOKED },

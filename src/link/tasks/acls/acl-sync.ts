@@ -1,6 +1,7 @@
 /** AclSync: reads the ACLs of both clusters, and makes the changes that the rules in `acl-rules.ts` ask for. */
 
 import { isCidr } from '../../../core/cidr.ts'
+import type { Uuid } from '../../../core/uuid.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import { type AclFilter, isAclSelected } from '../../config/acl-filters.ts'
@@ -10,6 +11,7 @@ import type { AclBinding, ClusterAcls, SourceCluster } from '../../ports/index.t
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { lateBlocksOf } from '../../state/records/late-blocks.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { ownedAclStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { ownedAclKey } from '../../state/records/state-key.ts'
@@ -18,10 +20,11 @@ import { sideOfAcl } from './acl-direction.ts'
 import { coveringAmong } from './acl-patterns.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { narrowingOf, scopedAcls } from './acl-scope.ts'
-import { type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
+import { type AclFacts, type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
-import { forgetCommon, lockstepPrincipals, portions, recordCommon } from './known-acls.ts'
+import { forgetCommon, forgetKept, portions, recordCommon, recordKept } from './known-acls.ts'
 import { linkScope } from './link-scope.ts'
+import { hasLostTopics } from './lost-source.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -33,9 +36,16 @@ export interface LastRound {
   readonly here: Set<string>
   /** Those that a deposed coordinator may still be creating. */
   readonly inFlight: ReadonlySet<string>
+  /** The ids of the source topics that had a mirror before the ACLs were read. */
+  readonly topicIds: ReadonlySet<Uuid>
 }
 
-export const noLastRound = (): LastRound => ({ there: new Set(), here: new Set(), inFlight: new Set() })
+export const noLastRound = (): LastRound => ({
+  there: new Set(),
+  here: new Set(),
+  inFlight: new Set(),
+  topicIds: new Set(),
+})
 
 export interface AclSyncParts
   extends Pick<
@@ -69,6 +79,7 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const { source, filters, signal } = parts
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
   const before = parts.sides()
+  const mirrors = parts.desired.mirrorsOf(parts.linkId).filter(hasRemotePrimary)
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
   const fenceAtSource = await parts.fencesAtSource(there.acls)
@@ -85,9 +96,9 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const inFlight = inFlightAcls(parts, present)
   const seen = new Set([...there.acls, ...inScope].map(aclText))
   Object.assign(parts.lastRound, { there: seen, here: new Set(present), inFlight })
-  const facts = { before, there: there.acls, here, isNew, lockstepPrincipals: lockstepPrincipals(here.acls) }
   const sides = parts.sides()
-  const verdicts = new AclVerdicts(parts, { ...facts, sides })
+  const facts = { before, sides, there: there.acls, here, isNew }
+  const verdicts = new AclVerdicts(parts, facts)
   const isHere = (acl: AclBinding): boolean =>
     verdicts.isHere(acl) || (last.here.has(aclText(acl)) && sideOfAcl(sides, acl) === 'both')
   // A fence names a principal in an ALLOW only for the nodes, whose ACLs the link never takes over.
@@ -97,14 +108,16 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     parts,
     inScope.filter(acl => isHere(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
   )
-  await followDeletions(parts, verdicts)
+  await forgetSettled(parts, verdicts)
+  const nodePrincipals = await followDeletions(parts, facts, { verdicts, mirrors, last })
+  Object.assign(parts.lastRound, { topicIds: new Set(mirrors.map(({ sourceTopicId }) => sourceTopicId)) })
   return await reconcile(parts, {
     atSource: inScope.filter(acl => !parts.mayBeUnpublishedFence(acl, isNew(acl))),
     present,
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
     // A stop may have been requested while the records were written.
-    verdicts: new AclVerdicts(parts, { ...facts, sides: parts.sides() }),
+    verdicts: new AclVerdicts(parts, { ...facts, nodePrincipals, sides: parts.sides() }),
   })
 }
 
@@ -127,14 +140,53 @@ function isOriginal({ desired, destination, linkId, filters }: AclSyncParts, acl
   return !mayBeFence && isAclSelected(filters, acl) && !desired.ownsAcl(linkId, acl)
 }
 
-/** A former primary has the entries that its administrator created. The link takes one over in order to delete it. */
-async function followDeletions(parts: AclSyncParts, verdicts: AclVerdicts): Promise<void> {
-  const onNeither = parts.desired
-    .commonAcls(parts.linkId)
-    .filter(acl => !verdicts.isThere(acl) && !verdicts.isHere(acl))
-  await forgetCommon(parts, onNeither)
-  const revoked = verdicts.originals().flatMap(({ action, acl }) => (action === 'delete' ? acl : []))
-  for (const portion of portions(revoked.filter(acl => isOriginal(parts, acl)))) await own(parts, portion)
+/** Drops the records about differences that no longer exist. */
+async function forgetSettled(parts: AclSyncParts, { isThere, isHere }: AclVerdicts): Promise<void> {
+  const { desired, linkId } = parts
+  await forgetCommon(
+    parts,
+    desired.commonAcls(linkId).filter(acl => !isThere(acl) && !isHere(acl)),
+  )
+  const settled = desired
+    .keptAcls(linkId)
+    .filter(({ acl, isLost }) => (isLost ? isThere(acl) || !isHere(acl) : isThere(acl) && isHere(acl)))
+  await forgetKept(
+    parts,
+    settled.map(({ acl }) => acl),
+  )
+}
+
+/**
+ * Looks for evidence that the source has revoked what it lacks. A former primary has the entries that its administrator
+ * created, and the link takes one over in order to delete it. Resolves to the nodes' principals, if they were needed.
+ */
+async function followDeletions(
+  parts: AclSyncParts,
+  facts: AclFacts,
+  { verdicts, mirrors, last }: { verdicts: AclVerdicts; mirrors: readonly MirrorRecord[]; last: LastRound },
+): Promise<readonly string[]> {
+  const isOpen = ({ fails, rule }: AclVerdict): boolean => rule !== 'lostBySource' && fails === 'ACCESS_REVOKED'
+  const removals = verdicts.removals()
+  const hasOriginals = removals.some(({ rule }) => rule === 'revokedOriginal')
+  const nodePrincipals = hasOriginals ? await nodePrincipalsOf(parts) : []
+  const judged = hasOriginals ? new AclVerdicts(parts, { ...facts, nodePrincipals }).removals() : removals
+  const gone = judged.filter(verdict => isOpen(verdict) || verdict.rule === 'limitsWithheld')
+  const isDue = gone.some(({ action, acl }) => action === 'delete' || last.there.has(aclText(acl)))
+  if (isDue && (await hasLostTopics(parts, mirrors, last.topicIds))) {
+    await recordKept(
+      parts,
+      gone.map(({ acl }) => acl),
+      { isLost: true },
+    )
+    return nodePrincipals
+  }
+  const revoked = gone.flatMap(({ rule, acl }) => (rule === 'revokedOriginal' && isOriginal(parts, acl) ? acl : []))
+  for (const portion of portions(revoked)) await own(parts, portion)
+  return nodePrincipals
+}
+
+async function nodePrincipalsOf({ destination }: AclSyncParts): Promise<readonly string[]> {
+  return (await destination.describeAccess()).ownPrincipals
 }
 
 /** What the source's entries mean for this cluster. A copy stays in scope, so that a narrower selection revokes nothing. */
@@ -206,13 +258,15 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const refusedSubstitutes = await createMissing(parts, substitutes, present)
   await deleteSurplus(parts, surplus)
   // The standby of a primary removes the differences itself.
-  const undone = parts.sides().isPrimary ? [] : [...creations, ...deletions]
+  const lostOriginals = verdicts.originals().filter(({ rule }) => rule === 'lostBySource')
+  const undone = parts.sides().isPrimary ? [] : [...creations, ...lostOriginals, ...deletions]
   const listed = undone.filter(({ action, fails }) => action === 'withhold' && fails !== 'ACL_TOO_WIDE')
   reportWithheld(parts, [...listed, ...verdicts.wideCopies()])
 
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]
   parts.refusals.keep([...missing, ...surplus])
   return [
+    ...lostErrors(parts, listed),
     ...wanted.filter(isIgnored).map(ignoredError),
     ...missing.flatMap(acl => refused(parts, acl, refusalCode)),
     ...except([...withheld], deletions).map(withheldError),
@@ -265,7 +319,9 @@ function planDeletions(
     .filter(old => allowsIfNoAcl && creations.some(({ acl, rule }) => rule !== 'covered' && sharesResource(acl, old)))
     .map(placeholderOf)
     .filter(acl => access.closedBy(acl) === undefined)
-  return { surplus: without(except(unwanted, deletions), substitutes), deletions, substitutes }
+  // A placeholder keeps its resource closed, and the source may have lost the entry that it replaces.
+  const placeholders = deletions.some(({ rule }) => rule === 'lostBySource') ? existing.filter(isPlaceholder) : []
+  return { surplus: without(except(unwanted, deletions), [...substitutes, ...placeholders]), deletions, substitutes }
 }
 
 async function deleteSurplus(parts: AclSyncParts, surplus: readonly AclBinding[]): Promise<void> {
@@ -316,6 +372,16 @@ async function applyDue(
   return acls.filter(acl => refusals.messageOf(acl) !== undefined)
 }
 
+/** After a failover, the link only lists these entries. */
+function lostErrors({ sides }: AclSyncParts, changes: readonly AclVerdict[]): TaskError[] {
+  const { length } = changes.filter(({ rule }) => rule === 'lostBySource')
+  if (length === 0 || sides().ofLink === 'local') return []
+  const message =
+    `The source has lost the link's topics, and ${length} ${length === 1 ? 'ACL' : 'ACLs'} with them. This cluster keeps its ACLs for a failover. ` +
+    'Create them at the source again, or delete the revoked ones here: lockstep acl list --withheld prints the commands.'
+  return [{ code: refusalCode, message }]
+}
+
 const ignoredError = (acl: AclBinding): TaskError => ({
   code: refusalCode,
   message:
@@ -328,7 +394,7 @@ const withheldError = (acl: AclBinding): TaskError => ({
   message: `${formatAcl(acl)} is withheld until this cluster enforces every DENY that limits it at the source.`,
 })
 
-/** The error code for an ACL that this cluster refuses. */
+/** The error code for single ACLs in a round that has compared all of them. */
 const refusalCode = 'INVALID_REQUEST_ERROR'
 
 export const isRefusal = ({ code }: TaskError): boolean => code === refusalCode
@@ -431,6 +497,11 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
   )
   // The link keeps owning these, so that a later round deletes them again.
   const mayReturn = unshared.filter(acl => isInFlight(parts, acl))
+  const { here, there } = parts.lastRound
+  const revoked = unshared.filter(
+    acl => here.has(aclText(acl)) && !there.has(aclText(acl)) && desired.ownsAcl(linkId, acl) && !isPlaceholder(acl),
+  )
+  await recordKept(parts, revoked, { isLost: false })
   const refused = await admin().deleteAcls(unshared)
   refusals.tried(acls, refused)
   const kept = new Set(refused.map(({ acl }) => aclText(acl)))
@@ -445,5 +516,8 @@ async function deleteAndDisown(parts: AclSyncParts, acls: readonly AclBinding[])
     parts,
     without(acls, mayReturn).filter(acl => !kept.has(aclText(acl))),
   )
-  if (deleted.length > 0) logger.info('deleting ACLs that were removed at the source', { deleted: deleted.length })
+  if (deleted.length > 0)
+    logger.info('deleting ACLs that were removed at the source; lockstep acl restore shows them', {
+      deleted: deleted.length,
+    })
 }

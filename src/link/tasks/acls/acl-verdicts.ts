@@ -8,7 +8,7 @@ import { isDeposed, primaryOf, type RoundSides, servesOtherTopics, topicsOf } fr
 import { coveringAmong } from './acl-patterns.ts'
 import { ACL_RULES, type AclRule, type AclRuleName, type AclState, ruleFor } from './acl-rules.ts'
 import { type Narrowing, narrowingOf } from './acl-scope.ts'
-import { linkScope } from './link-scope.ts'
+import { linkScope, sitePrincipalsOf } from './link-scope.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder, limits } from './withheld-acls.ts'
@@ -38,7 +38,8 @@ export interface VerdictParts extends Pick<EngineParts, 'desired' | 'destination
 export interface AclFacts extends RoundSides {
   readonly there: readonly AclBinding[]
   readonly here: { readonly acls: readonly AclBinding[]; readonly allowsIfNoAcl?: boolean | undefined }
-  readonly lockstepPrincipals: ReadonlySet<string>
+  /** The principals of this cluster's nodes. Only the verdicts on an administrator's entries depend on them. */
+  readonly nodePrincipals?: readonly string[]
   readonly isNew?: (acl: AclBinding) => boolean
 }
 
@@ -64,6 +65,8 @@ function reasonOf(rule: AclRuleName, topic: string, cause: AclVerdict | undefine
       return 'Each cluster is the primary of some of its topics. Create or delete it on both clusters.'
     case 'firstAcl':
       return `It would be the first ACL on an open resource, and could lock out clients of the stopped mirror "${topic}".`
+    case 'lostBySource':
+      return "The source has lost it together with the link's topics, which is no evidence of a revocation."
     case 'wideCopy':
     case 'wideCopyAtPrimary':
       return TOO_WIDE
@@ -85,6 +88,9 @@ export class AclVerdicts {
   readonly #facts: AclFacts
   readonly #here: ReadonlySet<string>
   readonly #there: ReadonlySet<string>
+  readonly #lost: ReadonlySet<string>
+  readonly #ofLockstep: ReadonlySet<string>
+  readonly #ofOneSite: ReadonlySet<string>
   readonly #servesOthers: (acl: AclBinding) => boolean
 
   constructor(parts: VerdictParts, facts: AclFacts) {
@@ -94,6 +100,12 @@ export class AclVerdicts {
     this.#facts = facts
     this.#here = new Set(here.acls.map(aclText))
     this.#there = new Set(there.map(aclText))
+    this.#lost = new Set(desired.keptAcls(linkId).flatMap(({ acl, isLost }) => (isLost ? aclText(acl) : [])))
+    this.#ofLockstep = new Set([
+      ...(facts.nodePrincipals ?? []),
+      ...(sides.peer?.users ?? []).map(user => `User:${user}`),
+    ])
+    this.#ofOneSite = sitePrincipalsOf(configs, sides)
     this.narrowed = configs.must('acl.sync.scope') === 'ALL' ? () => undefined : narrowingOf(linkScope(parts, sides))
     this.coveringHere = coveringAmong(here.acls.filter(acl => this.narrowed(acl) && !desired.ownsAcl(linkId, acl)))
     this.#coveringThere = coveringAmong(there.filter(this.narrowed))
@@ -126,7 +138,7 @@ export class AclVerdicts {
     const causes = [
       ...allows.filter(({ action }) => action !== 'delete'),
       ...(surplus.some(isDeny) ? this.originals() : []).filter(
-        ({ acl, action }) => !isDeny(acl) && action === 'report',
+        ({ acl, action, fails }) => !isDeny(acl) && fails !== undefined && action !== 'delete',
       ),
       ...undone.filter(({ acl, rule }) => isDeny(acl) && rule !== 'covered'),
     ]
@@ -152,6 +164,15 @@ export class AclVerdicts {
     return [...records.values()]
       .filter(({ acl }) => !this.isThere(acl) && this.isHere(acl) && !desired.ownsAcl(linkId, acl))
       .map(({ acl, record }) => this.#judge('here', acl, { record }))
+  }
+
+  /** All recorded or presumed entries that this cluster has, and the source lacks. */
+  removals(presumed: readonly AclBinding[] = []): AclVerdict[] {
+    const { desired, linkId } = this.#parts
+    const copies = desired
+      .ownedAcls(linkId)
+      .filter(acl => this.#here.has(aclText(acl)) && !this.isThere(acl) && !isPlaceholder(acl))
+    return [...this.deletions(copies), ...this.originals(presumed)]
   }
 
   /** The link's copies that reach beyond its selection. Each follows the creations that replace it. */
@@ -180,7 +201,7 @@ export class AclVerdicts {
     acl: AclBinding,
     { record = this.#recordOf(acl), cause }: { record?: AclState['record']; cause?: AclVerdict | undefined } = {},
   ): AclVerdict {
-    const { sides, isNew, lockstepPrincipals } = this.#facts
+    const { sides, isNew } = this.#facts
     const reduces = isDeny(acl) === (at === 'source')
     const harmed = reduces ? this.access.governedBy(acl) : undefined
     const closed = at === 'source' ? this.access.closedBy(acl) : undefined
@@ -195,7 +216,9 @@ export class AclVerdicts {
       isNew: isNew?.(acl) === true,
       isTooWide: this.narrowed(acl) !== undefined,
       isCovered: this.coveringHere(acl).length > 0 && !this.#here.has(aclText(acl)),
-      isOfLockstep: lockstepPrincipals.has(acl.principal),
+      isOfLockstep: this.#ofLockstep.has(acl.principal),
+      isOfOneSite: this.#ofOneSite.has(acl.principal),
+      isLost: this.#lost.has(aclText(acl)),
       servesOthers: at === 'here' && record === 'common' && this.#servesOthers(acl),
       harmsStopped: harmed !== undefined,
       closesOpen: closed !== undefined,

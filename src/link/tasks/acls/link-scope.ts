@@ -1,4 +1,4 @@
-/** What a running link selects, for the scope of its ACL sync. */
+/** What a running link selects, and whom it leaves out, for its ACL sync. */
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
@@ -18,3 +18,11 @@ export const linkScope = ({ desired, linkId, configs }: Parts, sides: PrimarySid
   ],
   inherited: sides.peerSelection,
 })
+
+/** The principals that exist at only one of the two sites. Either half of the link can list them. */
+export const sitePrincipalsOf = (configs: LinkConfigs, { peer }: PrimarySides): Set<string> =>
+  new Set(
+    [...configs.must('acl.sync.site.principals'), ...(peer?.sitePrincipals ?? [])].map(name =>
+      name.replaceAll('%2C', ','),
+    ),
+  )

@@ -3,6 +3,7 @@ import { ALL_ACLS } from '../../../core/filter-edits.ts'
 import { DECLINED_KEY, SETS_KEY } from '../../../link/config/consistency-configs.ts'
 import { proposeSets } from '../consistency-sets.ts'
 import type { PlanDraft } from '../plan.ts'
+import { SITE_PRINCIPALS, sitePrincipals } from '../site-principals.ts'
 import type { Side } from './grant-script.ts'
 
 const GROUP_FILTERS = 'consumer.offset.group.filters'
@@ -27,6 +28,8 @@ export function linkEntry(plan: PlanDraft, security: ReadonlyMap<string, string>
   if (half) configs.set('link.mode', 'BIDIRECTIONAL')
   if (plan.syncsAcls)
     configs.set('acl.sync.enable', 'true').set('acl.sync.scope', 'SELECTION').set('acl.filters', ALL_ACLS)
+  const { paired } = sitePrincipals(plan)
+  if (paired.length > 0) configs.set(SITE_PRINCIPALS, paired.map(name => name.replaceAll(',', '%2C')).join(','))
   if (request.purpose === 'disaster-recovery') {
     configs.set('recovery.point.objective.ms', '300000')
     if (applications.connectOffsets.length > 0)
