@@ -1,9 +1,9 @@
 /** `truncate-and-restore --recopy` from the command line through REST to the engine, between two fake clusters. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { globSync } from 'node:fs'
-import { type FileHandle, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
+import { type FileHandle, mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { AdminClient } from '../admin/admin-client.ts'
 import { RestFailure } from '../admin/rest-failure.ts'
@@ -114,6 +114,8 @@ test('a recopy shows its cost, asks, exports the stranded batches, and then repl
   equal(code, 0, out + err)
   const [path = ''] = files()
   ok(err.includes(path))
+  const created = [path, path.replace(/log$/, 'json'), dirname(path), dirname(dirname(path))]
+  deepEqual(await Promise.all(created.map(async one => (await stat(one)).mode & 0o777)), [0o600, 0o600, 0o700, 0o700])
   deepEqual(await readFile(path), topic.logs[0]?.batches.at(-1)?.bytes)
   const { origin } = await openExport(path)
   deepEqual([origin.topic, origin.topicId, origin.fromOffset, origin.toOffset], ['orders', topic.topicId, 3, 7])

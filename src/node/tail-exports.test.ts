@@ -1,7 +1,7 @@
 /** Files that hold what restores cut off. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
@@ -46,4 +46,19 @@ test('an export fails if the disk takes only a part of its last batches', async 
     await tailExports(process.argv[2]).write(tail, [Buffer.alloc(100_000)])`
   const node = [process.execPath, '--input-type=module', '-e', script, import.meta.resolve('./tail-exports.ts'), folder]
   match(spawnSync('sh', ['-c', 'ulimit -f 8 && exec "$@"', 'sh', ...node], { encoding: 'utf8' }).stderr, /EFBIG/)
+})
+
+test('only the owner can read an export, also if an earlier attempt has left an open file', async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'tails-'))
+  const umask = process.umask(0)
+  t.after(() => process.umask(umask))
+  t.after(() => rm(folder, { recursive: true }))
+  const exports = tailExports(join(folder, 'exports'))
+  const tail = { topic: 'orders', partition: 3, baseOffset: 17, timeMs: 0 }
+  await exports.write(tail, [Buffer.from('first')])
+  await writeFile(`${exports.pathOf(tail)}.part`, 'interrupted', { mode: 0o644 })
+  await exports.write(tail, [Buffer.from('second')])
+  const names = (await readdir(folder, { recursive: true })).sort()
+  const modes = await Promise.all(names.map(async name => (await stat(join(folder, name))).mode & 0o777))
+  deepEqual(modes, [0o700, 0o700, 0o700, 0o600])
 })

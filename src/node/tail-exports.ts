@@ -2,9 +2,10 @@
  * Keeps what restores cut off as files: segments as Kafka writes them, which its tools read too. Made by the
  * composition root for the link engine.
  */
-import { access, constants, mkdir, open, rename, rmdir, unlink } from 'node:fs/promises'
+import { access, constants, mkdir, open, rename, rm, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { ExportFiles } from '../broker/replica/hidden-exports.ts'
+import { EXPORT_DIRECTORY_MODE, EXPORT_FILE_MODE } from '../core/export-modes.ts'
 import { checkExportRemoval, type ExportEvidence } from '../core/vocabulary/evidence.ts'
 import type { ExportedTail, TailExports } from '../core/vocabulary/tail-export.ts'
 
@@ -36,9 +37,11 @@ const assertWritable = (directory: string): Promise<void> =>
 /** Under another name until it is whole. */
 async function createFile(path: string, batches: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
   const directory = dirname(path)
-  await mkdir(directory, { recursive: true })
+  await mkdir(directory, { recursive: true, mode: EXPORT_DIRECTORY_MODE })
   const unfinished = `${path}.part`
-  const file = await open(unfinished, 'w')
+  // A file that an interrupted attempt has left would keep its mode.
+  await rm(unfinished, { force: true })
+  const file = await open(unfinished, 'w', EXPORT_FILE_MODE)
   try {
     // Unlike `write`, this fails if the disk takes only a part.
     for await (const bytes of batches) await file.appendFile(bytes)
