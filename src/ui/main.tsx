@@ -3,7 +3,7 @@
  */
 import { effect } from '@preact/signals'
 import { render } from 'preact'
-import { loginCount, loginWanted } from './api/api-client.ts'
+import { loginWanted } from './api/api-client.ts'
 import { clusterId } from './api/paths.ts'
 import { followCluster, links, nodes } from './live/cluster-state.ts'
 import { problemsOf } from './live/problems.ts'
@@ -54,15 +54,15 @@ function View() {
 
 isolateText()
 followAddress()
-// Whoever logs in may see something else: everything begins anew.
-effect(() => {
-  void loginCount.value
-  const ended = new AbortController()
-  void followCluster(ended.signal)
-  return () => ended.abort()
-})
+// The browser's back-forward cache would restore a document with the state and the credentials of an earlier user.
+addEventListener('pageshow', ({ persisted }) => persisted && location.reload())
+void followCluster()
 // Tabs beside others show at a glance whether something is wrong.
 effect(() => {
+  if (loginWanted.value !== undefined) {
+    document.title = 'Lockstep'
+    return
+  }
   const count = problemsOf(links.value ?? [], nodes.value).length
   const at = place.value
   const where = at.view === 'link' ? at.link : at.view === 'mirror' ? at.topic : ''

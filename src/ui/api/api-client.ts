@@ -34,27 +34,21 @@ const STORED_LOGIN = 'lockstep-login'
 const authorization = signal<string | undefined>(sessionStorage.getItem(STORED_LOGIN) ?? undefined)
 /** The node wants a login; the text says why. */
 export const loginWanted = signal<string | undefined>(undefined)
-/** Counts logins: whoever depends on one begins anew. */
-export const loginCount = signal(0)
 export const isAuthenticated = (): boolean => authorization.value !== undefined
 
+/** Only a new document is sure to hold none of the previous user's state, requests in flight or open dialogs. */
 export function logIn(user: string, password: string): void {
   const bytes = new TextEncoder().encode(`${user}:${password}`)
   const header = `Basic ${btoa(String.fromCharCode(...bytes))}`
   sessionStorage.setItem(STORED_LOGIN, header)
-  batch(() => {
-    authorization.value = header
-    loginWanted.value = undefined
-    loginCount.value++
-  })
+  location.reload()
 }
 
-/** Whoever needs no login here goes on without one. */
+/** Loads a new document, like `logIn`. The address is reset too, because it can name a link or a topic. */
 export function logOut(): void {
-  batch(() => {
-    forgetLogin()
-    loginCount.value++
-  })
+  forgetLogin()
+  history.replaceState(null, '', location.pathname)
+  location.reload()
 }
 
 function forgetLogin(): void {

@@ -23,19 +23,14 @@ export const lastHeardMs = signal(Date.now())
 export type HeardEvent = LinkEngineEvent & { readonly id?: string }
 
 /**
- * Listens until `signal` is aborted. `hear` gets events in order; `connected` is called whenever a connection stands.
+ * Listens until the node asks for authentication. `hear` gets the events in order, and `connected` is called for each
+ * new connection.
  */
-export async function listen(
-  hear: (event: HeardEvent) => void,
-  { signal: ended, connected }: { readonly signal: AbortSignal; readonly connected: (isFirst: boolean) => void },
-): Promise<void> {
+export async function listen(hear: (event: HeardEvent) => void, connected: () => void): Promise<void> {
   let lastId: string | undefined
-  let isFirst = true
   let retryMs = RETRY_FIRST_MS
-  while (!ended.aborted) {
+  for (;;) {
     const attempt = new AbortController()
-    const stop = () => attempt.abort()
-    ended.addEventListener('abort', stop)
     const watch = setInterval(() => {
       if (Date.now() - lastHeardMs.peek() > SILENCE_MS) attempt.abort()
     }, 1000)
@@ -44,20 +39,17 @@ export async function listen(
       for await (const event of events(lastId, attempt.signal, () => {
         feedState.value = 'live'
         retryMs = RETRY_FIRST_MS
-        connected(isFirst)
-        isFirst = false
+        connected()
       })) {
         if (event.id !== undefined) lastId = event.id
         hear(event)
       }
     } catch (error) {
-      // Somebody has to log in first, which begins everything anew.
+      // The user must log in first, which loads a new document.
       if (error instanceof ApiError && error.status === 401) return
     } finally {
       clearInterval(watch)
-      ended.removeEventListener('abort', stop)
     }
-    if (ended.aborted) return
     feedState.value = 'lost'
     await new Promise(resolve => setTimeout(resolve, retryMs))
     retryMs = Math.min(RETRY_MAX_MS, retryMs * 2)

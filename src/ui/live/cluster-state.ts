@@ -37,21 +37,20 @@ export function watchEvents(hear: (event: HeardEvent) => void): () => void {
   return () => watchers.delete(hear)
 }
 
-/** Asks once, then listens, until `ended` is aborted. */
-export async function followCluster(ended: AbortSignal): Promise<void> {
-  links.value = undefined
+/** Finds the cluster, and then follows it until the node asks for authentication. */
+export async function followCluster(): Promise<void> {
   for (;;) {
     const found = await findCluster()
-    if (found === 'login' || ended.aborted) return
+    if (found === 'login') return
     if (found === 'yes') break
     await new Promise(resolve => setTimeout(resolve, RETRY_MS))
   }
   const refresh = setInterval(refreshSoon, REFRESH_MS)
-  ended.addEventListener('abort', () => clearInterval(refresh))
-  await listen(hear, { signal: ended, connected: () => void refreshLinks() })
+  await listen(hear, () => void refreshLinks())
+  clearInterval(refresh)
 }
 
-/** `login`: somebody has to log in first, which begins everything anew. */
+/** `login`: the user must log in first, which loads a new document. */
 async function findCluster(): Promise<'yes' | 'no' | 'login'> {
   try {
     const { data } = await call<{ data: { cluster_id: string }[] }>('GET', '/kafka/v3/clusters')
