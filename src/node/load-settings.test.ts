@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { describeBrokerConfigs } from '../broker/metadata/config-resolution.ts'
+import { checkStore } from '../kafka/client/security/link-access.ts'
 import { resolveReferences } from '../kafka/client/security/secret-references.ts'
 import { readCommandConfig } from './command-config.ts'
 import { loadSettings } from './load-settings.ts'
@@ -85,11 +86,20 @@ test("a link cannot read the sources of the node's passwords", async () => {
     'node.id': ref('env:ID'),
     'ssl.key.password': ref('env:SECRET'),
     'ssl.keystore.password': ref(`file:${secrets}:store`),
+    'config.providers.file.param.allowed.paths': folder,
+    'config.providers.env.param.allowlist.pattern': '.*',
   })
   const asLink = (text: string) => resolveReferences(ref(text), settings.linkAccess, environment)
   await rejects(asLink('env:SECRET'), /links may never read/)
   await rejects(asLink(`file:${secrets}:store`), /links may never read/)
   equal((await asLink('env:ID')).text, '7')
+})
+
+test('without allow-lists, a link can refer to no file and no variable', async () => {
+  const { linkAccess } = (await load({})).settings
+  await rejects(resolveReferences(ref('env:ID'), linkAccess, environment), /allowlist.pattern. Add the variable/)
+  await rejects(resolveReferences(ref(`file:${whole}`), linkAccess), /allowed.paths. Add the file/)
+  await rejects(checkStore(linkAccess, 'ssl.truststore.location', whole), /allowed.paths. Add the file/)
 })
 
 test('shell syntax gives a warning', async () => {

@@ -132,8 +132,8 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     tlsReloadMs: own('lockstep.tls.reload.interval.ms') ?? 10_000,
     secretKeyFile: own('lockstep.secret.key.file'),
     linkAccess: {
-      allowedPaths: own('config.providers.file.param.allowed.paths'),
-      allowedVariables: own('config.providers.env.param.allowlist.pattern'),
+      allowedPaths: own('config.providers.file.param.allowed.paths') ?? [],
+      allowedVariables: own('config.providers.env.param.allowlist.pattern') ?? '',
       allowedUrls: own('org.apache.kafka.sasl.oauthbearer.allowed.urls'),
       allowedRegistryUrls: own('lockstep.schema.registry.allowed.urls'),
       allowedAssertionFiles: own('org.apache.kafka.sasl.oauthbearer.allowed.files'),

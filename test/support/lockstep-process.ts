@@ -174,7 +174,13 @@ export class LockstepNode {
       listeners,
     }
     const isClient = 'destination.bootstrap.servers' in overrides
-    const properties = { ...(isClient ? {} : ofBroker), 'rest.listeners': this.rest.origin, ...overrides }
+    const properties = {
+      ...(isClient ? {} : ofBroker),
+      'rest.listeners': this.rest.origin,
+      // The fixtures keep the credentials of links in temporary directories.
+      'config.providers.file.param.allowed.paths': tmpdir(),
+      ...overrides,
+    }
     await writeProperties(this.#configFile, properties)
   }
 }

@@ -6,7 +6,7 @@ export type SourceFailure =
   | 'tcp'
   | 'tls'
   | 'login'
-  /** A secret of the link cannot be opened by this node. */
+  /** This node cannot decrypt a secret of the link, or does not allow the link a file, variable or URL. */
   | 'secret'
   | 'authorization'
   | 'cluster-id'

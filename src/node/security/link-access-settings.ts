@@ -12,14 +12,14 @@ const pathsRow = (doc: string): ConfigRow<readonly string[]> =>
 
 export const linkAccessProperties = {
   'config.providers.file.param.allowed.paths': pathsRow(
-    "Files and directories that file references in link properties may read. Not set: all but the node's own. " +
-      'Empty: none.',
+    'Files and directories that link properties may name: in file references, and as key stores, trust stores, ' +
+      'keytabs and ticket caches. Not set: none.',
   ),
   'config.providers.env.param.allowlist.pattern': stringRow({
     mutable: false,
     doc:
       'Regular expression for the whole names of the environment variables that link properties may read. ' +
-      'Not set: all. Empty: none.',
+      'Not set: none.',
     check: patternProblem,
   }),
   'org.apache.kafka.sasl.oauthbearer.allowed.urls': listRow({

@@ -35,7 +35,10 @@ const [source, node] = await opened.all<[LockstepNode, LockstepNode]>([
         'org.apache.kafka.common.security.plain.PlainLoginModule required user_FIRST="one" user_SECOND="two";',
     },
   }),
-  LockstepNode.start({ env: { FIRST: 'one', SECOND: 'two' } }),
+  LockstepNode.start({
+    env: { FIRST: 'one', SECOND: 'two' },
+    properties: { 'config.providers.env.param.allowlist.pattern': 'FIRST|SECOND' },
+  }),
 ])
 const admin = new AdminClient({ url: node.rest.origin })
 const createTopic = (name: string): Promise<unknown> =>

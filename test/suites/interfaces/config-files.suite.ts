@@ -263,6 +263,8 @@ test("references and token URLs obey the allow-lists, and never reach the node's
 
 test('the content of a referenced file is in no response and no log', async () => {
   const lines = [...CLEAN, `ssl.truststore.location=\${file:${await files.write('secret', PASSWORD)}}`]
+  match(await refused(lines), /ssl.truststore.location is not allowed by .*allowed.paths/)
+  await files.write('secret', files.file(PASSWORD))
   match(await refused(lines), /ssl.truststore.location cannot be used \(no such file\)/)
   await withFile(lines, 1, 'preflight')
   await withFile([...lines, 'availability.check.ms=100'], 0, 'create', 'broken', '--no-validate')

@@ -43,7 +43,10 @@ before(async () => {
   east = await startFakeRegistry({ authorization: 'Bearer east-token' })
   const { root } = await installedPackage()
   const env = { LINK_TOKEN: 'east-token' }
-  const properties = { 'lockstep.schema.registry.allowed.urls': `${west.url},${east.url}` }
+  const properties = {
+    'lockstep.schema.registry.allowed.urls': `${west.url},${east.url}`,
+    'config.providers.env.param.allowlist.pattern': 'LINK_.*',
+  }
   ;[source, node] = await opened.all<[LockstepNode, LockstepNode]>([
     LockstepNode.start({ root, env }),
     LockstepNode.start({ root, properties, env }),

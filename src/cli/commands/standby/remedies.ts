@@ -34,7 +34,7 @@ export function remedyOf(code: string, link: LinkData): string | null {
   if (code === 'SOURCE_UNAVAILABLE')
     return 'Check the primary and the network path to it. If it is lost, run: lockstep failover'
   if (code === 'LINK_FAILED' && link.link_error === 'AUTHENTICATION_ERROR')
-    return "Put the current password into that cluster's client file on each node's host. If the link has it in its properties instead, use: lockstep link update"
+    return "If the password was rejected, put the current one into that cluster's client file on each node's host. If the link has it in its properties instead, use: lockstep link update"
   if (code === 'NODE_UNHEALTHY') return 'Start or repair the node. For details, run: lockstep node list'
   if (code === 'TASK_FAILING')
     return `${grantRemedy(link)}For all errors, run: lockstep link task list ${link.link_name}`

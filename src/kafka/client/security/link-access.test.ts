@@ -43,6 +43,33 @@ test('file references stay within the allowed paths', async () => {
   )
 })
 
+test('every property that names a file needs an entry, and the error has the remedy', async () => {
+  const path = write('stores/a.pem')
+  for (const [name, value] of [
+    ['ssl.key.password', reference(path)],
+    ['ssl.keystore.location', path],
+    ['ssl.truststore.location', path],
+    [URL_KEY, `file://${path}`],
+    ['sasl.oauthbearer.assertion.private.key.file', path],
+    ['sasl.jaas.config', `M required keyTab="${path}";`],
+    ['sasl.jaas.config', `M required ticketCache="FILE:${path}";`],
+    ['sasl.jaas.config', `M required ssl.truststore.location="${path}";`],
+  ] as const) {
+    await rejects(resolve(name, value, { allowedPaths: [] }), /allowed.paths. Add the file .* on every node/, value)
+    await resolve(name, value, { allowedPaths: [`${root}/stores`] })
+  }
+})
+
+test('a store that is not allowed is a failure of this node, and does not look like an outage of the source', async () => {
+  const texts = { 'security.protocol': 'SSL', 'ssl.truststore.location': write('ca.pem') }
+  const security = new SourceSecurity(texts, {
+    secrets: undefined,
+    clock: new ManualClock(),
+    access: { allowedPaths: [] },
+  })
+  await rejects(security.forConnection(), { failure: 'secret' })
+})
+
 test('the pattern of variables matches whole names, and token URLs match exactly', async () => {
   const access = { allowedVariables: 'A|LINK_.*', allowedUrls: ['https://127.0.0.1/token'] }
   const read = (name: string): ReturnType<typeof resolveReferences> =>

@@ -6,7 +6,10 @@ import { realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** An allow-list that is not set allows everything. An empty one allows nothing. */
+/**
+ * An empty allow-list allows nothing, and an undefined one allows everything. The node's settings always define the lists
+ * of paths and variables for links. The node's own clients and the commands run without them.
+ */
 export interface LinkAccess {
   readonly allowedPaths?: readonly string[] | undefined
   /** A regular expression that must match the whole name. */
@@ -30,21 +33,27 @@ export class LinkAccessError extends Error {
   }
 }
 
-const notListed = (subject: string, property: string): LinkAccessError =>
-  new LinkAccessError(subject, `is not allowed by the node property ${property}`)
+const notListed = (subject: string, property: string, entry = 'the URL'): LinkAccessError =>
+  new LinkAccessError(
+    subject,
+    `is not allowed by the node property ${property}. Add ${entry} to that property on every node, and restart the nodes`,
+  )
+
+const FILE_ENTRY = 'the file or its directory'
 
 export function checkVariable({ allowedVariables, nodeVariables }: LinkAccess, subject: string, name: string): void {
   if (nodeVariables?.includes(name))
     throw new LinkAccessError(subject, "names one of the node's own secrets, which links may never read")
   if (allowedVariables !== undefined && !new RegExp(`^(?:${allowedVariables})$`).test(name))
-    throw notListed(subject, 'config.providers.env.param.allowlist.pattern')
+    throw notListed(subject, 'config.providers.env.param.allowlist.pattern', "the variable's name")
 }
 
 /** The node writes no such file, so one in its data directory was put there for a link. */
 const STORE_FILE = /\.(pem|crt|cer|jks|p12|pfx|keystore|truststore|keytab)$/i
 
-/** For key stores, trust stores and keytabs, which never leave the node. As in Kafka, they need no allow-list entry. */
-export async function checkStore({ nodePaths = [] }: LinkAccess, subject: string, path: string): Promise<void> {
+/** For key stores, trust stores, keytabs and ticket caches. They never leave the node, but a link can act as their owner. */
+export async function checkStore(access: LinkAccess, subject: string, path: string): Promise<void> {
+  const { nodePaths = [] } = access
   const isStore = STORE_FILE.test(await realPathOf(path))
   const isDirectory = await Promise.all(nodePaths.map(async root => (await stat(root).catch(() => {}))?.isDirectory()))
   await checkOutside(
@@ -52,6 +61,12 @@ export async function checkStore({ nodePaths = [] }: LinkAccess, subject: string
     subject,
     path,
   )
+  await checkListed(access, subject, path)
+}
+
+async function checkListed({ allowedPaths }: LinkAccess, subject: string, path: string): Promise<void> {
+  if (allowedPaths && !(await isWithin(path, allowedPaths)))
+    throw notListed(subject, 'config.providers.file.param.allowed.paths', FILE_ENTRY)
 }
 
 async function checkOutside(nodePaths: readonly string[], subject: string, path: string): Promise<void> {
@@ -64,10 +79,9 @@ async function checkOutside(nodePaths: readonly string[], subject: string, path:
 }
 
 export async function checkFile(access: LinkAccess, subject: string, path: string): Promise<void> {
-  const { allowedPaths, nodePaths = [], nodeKeyStores = [] } = access
+  const { nodePaths = [], nodeKeyStores = [] } = access
   await checkOutside([...nodePaths, ...nodeKeyStores], subject, path)
-  if (allowedPaths && !(await isWithin(path, allowedPaths)))
-    throw notListed(subject, 'config.providers.file.param.allowed.paths')
+  await checkListed(access, subject, path)
 }
 
 /** Without an allow-list of their own, assertion files fall under that of file references. */
@@ -75,7 +89,7 @@ export async function checkAssertionFile(access: LinkAccess, subject: string, pa
   const { allowedAssertionFiles: allowed } = access
   await checkFile(allowed ? { ...access, allowedPaths: undefined } : access, subject, path)
   if (allowed && !(await isWithin(path, allowed)))
-    throw notListed(subject, 'org.apache.kafka.sasl.oauthbearer.allowed.files')
+    throw notListed(subject, 'org.apache.kafka.sasl.oauthbearer.allowed.files', FILE_ENTRY)
 }
 
 /** Without an allow-list of URLs, a token file falls under that of file references. */

@@ -13,7 +13,7 @@ import { type ClientTls, verifiesHost } from '../../network/tls/client-tls.ts'
 import { subjectOf } from '../../network/tls/distinguished-name.ts'
 import { loadTlsMaterial } from '../../network/tls/tls-material.ts'
 import type { SecurityTexts } from '../properties/client-settings.ts'
-import type { LinkAccess } from './link-access.ts'
+import { type LinkAccess, LinkAccessError } from './link-access.ts'
 import { type ResolvedProperties, resolveProperties } from './resolved-properties.ts'
 import { jaasOptions, mechanismOf } from './sasl-mechanism.ts'
 
@@ -171,6 +171,10 @@ function redacting(mechanism: ClientMechanism, { redact, describe }: ResolvedPro
   }
 }
 
-/** A secret that this node cannot decrypt is a separate kind of failure, because no change at the source can fix it. */
+/** A secret that this node cannot decrypt or may not read is a separate failure, because the source is not at fault. */
 const failureOf = (error: unknown, otherwise: 'tls' | 'login'): SourceError =>
-  new SourceError(error instanceof SecretBoxError ? 'secret' : otherwise, messageOf(error), { cause: error })
+  new SourceError(
+    error instanceof SecretBoxError || error instanceof LinkAccessError ? 'secret' : otherwise,
+    messageOf(error),
+    { cause: error },
+  )

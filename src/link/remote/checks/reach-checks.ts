@@ -33,7 +33,8 @@ export const hintOf: Readonly<Partial<Record<SourceFailure, string>>> = {
     "Check that ssl.truststore.* trusts the remote cluster's certificates, " +
     'and that their host names match bootstrap.servers.',
   login: 'Check sasl.mechanism and the credentials in sasl.jaas.config, including any files that it refers to.',
-  secret: 'Add the key that encrypted the secret to lockstep.secret.key.file, or set the secret again.',
+  secret:
+    "Check the node's allow-lists. For a secret that it cannot decrypt, add the key to lockstep.secret.key.file, or set the secret again.",
   'advertised-listener':
     'Set advertised.listeners on the remote cluster to addresses that this node can resolve and reach.',
   protocol: 'Check that the address is a Kafka listener and that security.protocol matches it.',
