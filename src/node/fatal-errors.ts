@@ -24,3 +24,9 @@ export function endAsDuplicate(logger: Logger, nodeId: number, problem: string |
   })
   process.exit(EXIT_CODE)
 }
+
+/** Ends the process without a shutdown, during which it would still serve clients that the brokers refuse. */
+export function endAsTooOpen(logger: Logger, problem: string): never {
+  logger.error('the node is exiting, because it allows requests that the brokers deny', { problem })
+  process.exit(EXIT_CODE)
+}

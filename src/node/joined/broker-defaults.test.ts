@@ -16,6 +16,7 @@ import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { ApiVersionsApi } from '../../kafka/protocol/messages/18-api-versions.ts'
 import { DescribeConfigsApi } from '../../kafka/protocol/messages/32-describe-configs.ts'
 import { DescribeDelegationTokenApi } from '../../kafka/protocol/messages/41-describe-delegation-token.ts'
+import { brokerAuthorizerProblem } from './authorizer-check.ts'
 import { BrokerDefaults } from './broker-defaults.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { fileDifferences } from './check-broker-files.ts'
@@ -32,7 +33,7 @@ async function kafkaBroker(t: TestContext, file: Record<string, string>, authori
   t.after(() => broker.close())
   await broker.createTopic(stateTopicName, { configs: { 'max.message.bytes': '9000' } })
   await broker.createTopic('orders', { configs: { 'max.message.bytes': '78' } })
-  const send = async (_api: unknown, request: never) => ({ response: await broker.call(DescribeConfigsApi, request) })
+  const send = async (api: typeof DescribeConfigsApi, request: never) => ({ response: await broker.call(api, request) })
   return { send, versionFor: () => 4, brokerApis: broker.broker.served } as unknown as Connection
 }
 
@@ -110,16 +111,43 @@ test('--check reports what the operator must still copy, and brokers that disagr
     1,
   )
   deepEqual(fileDifferences(fileOf(secured), 'IN', [first]), [])
-  match(fileDifferences(new Map(), 'IN', [first]).join(), /^authorizer.class.name is \S+ on broker 1 and not set here/)
-  const own = { 'authorizer.class.name': STANDARD_AUTHORIZER_CLASS, 'allow.everyone.if.no.acl.found': 'true' }
+  const own = { 'authorizer.class.name': STANDARD_AUTHORIZER_CLASS }
   const second = { ...first, brokerId: 2, shared: new Map([...first.shared, ['num.partitions', '4']]) }
   deepEqual(fileDifferences(fileOf(own), 'OUT', [first, second]), [
     'super.users is set on broker 1 but not here: copy it',
-    'allow.everyone.if.no.acl.found is set here but not on broker 1: remove it',
     'the inter-broker listener is IN on broker 1 and OUT here: copy inter.broker.listener.name',
     'the brokers disagree on num.partitions (3 on broker 1, 4 on broker 2); ' +
       'this node follows the one that started last',
   ])
+})
+
+test('a node may not be more open than a broker', async t => {
+  const standard = { 'authorizer.class.name': STANDARD_AUTHORIZER_CLASS }
+  const open = { ...standard, 'allow.everyone.if.no.acl.found': 'true' }
+  const closed = { ...standard, 'allow.everyone.if.no.acl.found': 'false' }
+  const clusterOnly: Authorizer = {
+    allows: (_image, _who, { resource }) => resource === 'CLUSTER',
+    allowsSome: () => true,
+  }
+  const rows: [node: Record<string, string>, broker: Record<string, string>, Authorizer, RegExp][] = [
+    [{}, {}, allowAll, /^none/],
+    [standard, {}, allowAll, /^none/],
+    [standard, open, allowAll, /^none/],
+    [open, open, allowAll, /^none/],
+    [standard, standard, ownTopicsOnly, /^none/],
+    [{}, standard, allowAll, /^broker 1 has an authorizer, but this node has no authorizer/],
+    [{}, open, allowAll, /this node has no authorizer/],
+    [{}, standard, ownTopicsOnly, /this node has no authorizer/],
+    [open, standard, allowAll, /denies access to a resource without an ACL/],
+    [open, closed, clusterOnly, /denies access to a resource without an ACL/],
+    [open, standard, ownTopicsOnly, /denies access to a resource without an ACL/],
+    [standard, { 'authorizer.class.name': 'com.example.Other' }, allowAll, /Use client mode/],
+  ]
+  for (const [node, file, authorizer, expected] of rows) {
+    const broker = { connection: await kafkaBroker(t, file, authorizer), brokerId: 1 }
+    const problem = await brokerAuthorizerProblem(fileOf(node), broker, emptyImage('c'))
+    match(problem ?? 'none', expected, JSON.stringify([node, file, problem]))
+  }
 })
 
 // source/config-authority.ts relies on both marks.

@@ -25,6 +25,8 @@ export interface BrokerDefaultsOptions {
   readonly image: () => MetadataImage
   /** Connections of their own, so that requests of clients do not delay those of links. */
   readonly connections: { to(brokerId: number): Promise<Connection & { readonly brokerApis?: BrokerApis }> }
+  /** Called before a broker's file is read, also after that broker's restart. The read fails if this rejects. */
+  readonly inspect?: (broker: { readonly connection: Connection; readonly brokerId: number }) => Promise<void>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -100,12 +102,15 @@ export class BrokerDefaults implements BrokerConfigs {
 
   /** A file changes only with a restart, which gives the broker a new epoch. */
   async #refresh(): Promise<void> {
-    const { own, clock, logger } = this.#options
+    const { own, inspect, clock, logger } = this.#options
     const read = this.#read
     const isDue = !read || (!read.of.effective && clock.monotonicMs() - read.atMs >= PARTIAL_READ_MS)
     for (const { id, epoch } of this.#brokers().filter(({ epoch }) => isDue || epoch > read.epoch)) {
       try {
-        const of = await this.#request(id, connection => readBrokerFile(connection, id))
+        const of = await this.#request(id, async connection => {
+          await inspect?.({ connection, brokerId: id })
+          return await readBrokerFile(connection, id)
+        })
         this.#read = { of, file: withBrokerFile(own, of), epoch, atMs: clock.monotonicMs() }
         this.#apply(this.#read.file)
         return

@@ -1,13 +1,13 @@
 /** The part of `--check` that compares the node's file with the Kafka brokers' files, and those with each other. */
 import { ownDefaults } from '../../broker/metadata/applied-properties.ts'
 import { brokerConfig } from '../../broker/metadata/broker-configs.ts'
+import { AUTHORIZER } from './authorizer-check.ts'
 import { type BrokerFile, CANNOT_DESCRIBE, isLogLayout, SHARED_PROPERTIES } from './broker-file.ts'
 
 type Properties = ReadonlyMap<string, string>
 
 /** Kafka shows whether a broker's file has these, but not their values. */
 const HIDDEN = ['super.users', 'allow.everyone.if.no.acl.found']
-const AUTHORIZER = 'authorizer.class.name'
 
 /** `listener` is the node's inter-broker listener. */
 export function fileDifferences(own: Properties, listener: string, files: readonly BrokerFile[]): string[] {
@@ -22,16 +22,17 @@ export function fileDifferences(own: Properties, listener: string, files: readon
   ]
 }
 
+/** The differences with which a node may start. `authorizer-check.ts` has the others. */
 function authorizerDifferences(own: Properties, { brokerId, effective }: BrokerFile): string[] {
-  const [ours, theirs] = [own.get(AUTHORIZER) || 'not set', effective?.get(AUTHORIZER) || 'not set']
-  if (ours !== theirs)
-    return [`${AUTHORIZER} is ${theirs} on broker ${brokerId} and ${ours} here: copy it, with ${HIDDEN.join(' and ')}`]
   if (!own.get(AUTHORIZER)) return []
-  return HIDDEN.flatMap(name => {
-    if (effective?.has(name) && !own.has(name)) return `${name} is set on broker ${brokerId} but not here: copy it`
-    const hasEffect = !['', 'false'].includes(own.get(name)?.toLowerCase() ?? '')
-    return hasEffect && !effective?.has(name) ? `${name} is set here but not on broker ${brokerId}: remove it` : []
-  })
+  if (!effective?.get(AUTHORIZER)) return [`${AUTHORIZER} is not set on broker ${brokerId}, but is set here: remove it`]
+  const uncopied = HIDDEN.filter(name => effective.has(name) && !own.has(name))
+  return [
+    ...uncopied.map(name => `${name} is set on broker ${brokerId} but not here: copy it`),
+    ...(own.get('super.users') && !effective.has('super.users')
+      ? [`super.users is set here but not on broker ${brokerId}: remove it`]
+      : []),
+  ]
 }
 
 function listenerDifference(listener: string, { brokerId, effective }: BrokerFile): string[] {

@@ -5,14 +5,12 @@
 
 import { deepStrictEqual, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type AclImage, AclPattern, AclPermission } from '../../broker/metadata/acl.ts'
-import { AclOperation, AclResource, allowAll } from '../../broker/metadata/authorizer.ts'
+import type { ControllerRequests } from '../../broker/controller/joined/controller-requests.ts'
 import { javaBroker } from '../../broker/metadata/fakes/joined-images.ts'
 import { type BrokerImage, emptyImage, type MetadataImage } from '../../broker/metadata/metadata-image.ts'
-import { PersistentMap } from '../../broker/metadata/persistent-map.ts'
 import { sortedFindings } from '../../core/fakes/sorted-findings.ts'
-import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import { respondToApiVersions, startRaw } from '../../kafka/network/fakes/raw-server.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
 import { NodeCredentials } from '../security/node-credentials.ts'
 import { checkBrokers } from './check-brokers.ts'
 import { joinedSettings } from './joined-settings.ts'
@@ -25,7 +23,8 @@ const imageOf = (...brokers: readonly BrokerImage[]): MetadataImage => ({
   brokers: new Map(brokers.map(broker => [broker.id, broker])),
 })
 
-function check(image: MetadataImage) {
+/** `errorCode` is the controller's response to DescribeAcls. */
+function check(image: MetadataImage, errorCode: number = ErrorCode.SECURITY_DISABLED) {
   const kafka = new Map(
     Object.entries({
       'node.id': '1001',
@@ -36,7 +35,8 @@ function check(image: MetadataImage) {
   )
   const joined = joinedSettings(kafka, [])
   const credentials = new NodeCredentials({ kafka, joined, client: undefined })
-  return checkBrokers({ nodeId: 1001, kafka, credentials, authorizer: allowAll }, joined, image).then(sortedFindings)
+  const controller = { send: async () => ({ response: { errorCode } }) } as unknown as ControllerRequests
+  return checkBrokers({ nodeId: 1001, kafka, credentials }, joined, image, controller).then(sortedFindings)
 }
 
 test('a broker that answers is enough, and those that do not are named', async t => {
@@ -56,19 +56,11 @@ test('where no broker can be reached, or none has the listener, nobody could be 
   deepStrictEqual(await check(imageOf()), sortedFindings([]))
 })
 
-test('ACLs that the node would not keep to are told', async () => {
-  const acl = {
-    id: randomUuid(),
-    resourceType: AclResource.TOPIC,
-    resourceName: 't',
-    patternType: AclPattern.LITERAL,
-    principal: 'User:a',
-    host: '*',
-    operation: AclOperation.READ,
-    permissionType: AclPermission.ALLOW,
-  }
-  const acls = PersistentMap.empty<Uuid, AclImage>().edit()
-  acls.set(acl.id, acl)
-  const { warnings } = await check({ ...imageOf(), acls: acls.finish() })
-  match(warnings.join(), /^the cluster has 1 ACLs.*set authorizer\.class\.name/)
+test('without a response of a broker, a node without an authorizer passes only if the controller has none', async () => {
+  for (const [errorCode, expected] of [
+    [ErrorCode.NONE, /^the controller has an authorizer, but this node has no authorizer/],
+    [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, /^the controller has an authorizer/],
+    [ErrorCode.UNKNOWN_SERVER_ERROR, /^the cluster may have an authorizer/],
+  ] as const)
+    match((await check(imageOf(), errorCode)).problems.join(), expected)
 })

@@ -3,13 +3,14 @@
  * they do?
  */
 
-import { allowAll } from '../../broker/metadata/authorizer.ts'
+import type { ControllerRequests } from '../../broker/controller/joined/controller-requests.ts'
 import { isActiveBroker, javaBrokers } from '../../broker/metadata/lockstep-nodes.ts'
 import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
 import { systemClock } from '../../core/async/clock.ts'
 import { messageOf } from '../../core/errors.ts'
 import { type Finding, findingsOf } from '../../core/vocabulary/findings.ts'
 import type { NodeSettings } from '../settings.ts'
+import { brokerAuthorizerProblem, controllerAuthorizerProblem } from './authorizer-check.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { fileDifferences } from './check-broker-files.ts'
 import { permissionProblems } from './check-own-topics.ts'
@@ -21,11 +22,14 @@ import type { JoinedSettings } from './joined-settings.ts'
  * TlsMaterialError.
  */
 export async function checkBrokers(
-  settings: Pick<NodeSettings, 'nodeId' | 'kafka' | 'authorizer' | 'credentials'>,
+  settings: Pick<NodeSettings, 'nodeId' | 'kafka' | 'credentials'>,
   joined: JoinedSettings,
   image: MetadataImage,
+  controllerRequests: Pick<ControllerRequests, 'send'>,
 ): Promise<Finding[]> {
-  const { failures, reached, problems, differences } = await reach(settings, joined, image)
+  const { failures, reached, problems, differences, verdicts } = await reach(settings, joined, image)
+  const ofAuthorizer =
+    verdicts.length > 0 ? verdicts.find(Boolean) : await controllerAuthorizerProblem(settings.kafka, controllerRequests)
   const unreached = failures.map(
     ({ id, reason }) => `broker ${id} cannot be reached on its listener ${joined.brokers.name}: ${reason}`,
   )
@@ -33,7 +37,8 @@ export async function checkBrokers(
   return [
     ...findingsOf(reached > 0 ? 'WARNING' : 'FAILED', 'brokers', unreached),
     ...findingsOf('FAILED', 'permissions', problems),
-    ...findingsOf('WARNING', 'brokers', [...aclWarnings(settings, image), ...differences]),
+    ...findingsOf('FAILED', 'authorizer', [ofAuthorizer ?? []].flat()),
+    ...findingsOf('WARNING', 'brokers', differences),
   ]
 }
 
@@ -64,18 +69,14 @@ async function reach(
       files => fileDifferences(file, joined.brokers.name, files),
       error => [`the brokers' settings cannot be compared with this node's: ${messageOf(error)}`],
     )
-    return { failures: failures.sort((a, b) => a.id - b.id), reached: reached.length, problems, differences }
+    const judged = await Promise.allSettled(
+      reached.map(async ({ id }) =>
+        brokerAuthorizerProblem(file, { connection: await connections.to(id), brokerId: id }, image),
+      ),
+    )
+    const verdicts = judged.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
+    return { failures: failures.sort((a, b) => a.id - b.id), reached: reached.length, problems, differences, verdicts }
   } finally {
     await connections.close()
   }
-}
-
-/** A cluster that has ACLs has brokers that keep to them. Also told in the log at the start. */
-export function aclWarnings({ authorizer }: Pick<NodeSettings, 'authorizer'>, image: MetadataImage): string[] {
-  if (authorizer !== allowAll || image.acls.size === 0) return []
-  return [
-    `the cluster has ${image.acls.size} ACLs, but this node has no authorizer. It would allow every request, ` +
-      'and clients could write to mirrors led by Kafka brokers: set authorizer.class.name, ' +
-      'super.users and allow.everyone.if.no.acl.found as on the brokers',
-  ]
 }

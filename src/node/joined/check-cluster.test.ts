@@ -8,6 +8,8 @@ import { AclOperation, type AclOperationName } from '../../broker/metadata/autho
 import { OWN_TOPICS } from '../../broker/metadata/placement/own-topics.ts'
 import { sortedFindings } from '../../core/fakes/sorted-findings.ts'
 import { randomUuid } from '../../core/uuid.ts'
+import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DescribeAclsResponse } from '../../kafka/protocol/messages/29-describe-acls.ts'
 import { DescribeQuorumResponse } from '../../kafka/protocol/messages/55-describe-quorum.ts'
 import { DescribeClusterResponse } from '../../kafka/protocol/messages/60-describe-cluster.ts'
 import { MetadataRecordType } from '../../kafka/protocol/metadata-records/registry.ts'
@@ -22,6 +24,7 @@ const ownTopics = topicIds.map(value => ({ type: MetadataRecordType.Topic, versi
 async function cluster(t: TestContext, permissions: readonly AclOperationName[], level = 30): Promise<FakeQuorum> {
   const quorum = await startQuorum(t, {
     serves: new Map([
+      [29, 3],
       [55, 0],
       [60, 2],
     ]),
@@ -38,6 +41,12 @@ async function cluster(t: TestContext, permissions: readonly AclOperationName[],
         brokers: [],
         clusterAuthorizedOperations,
       },
+      apiVersion,
+    ),
+  )
+  quorum.commands.set(29, ({ apiVersion }) =>
+    DescribeAclsResponse.encode(
+      { throttleTimeMs: 0, errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: null, resources: [] },
       apiVersion,
     ),
   )

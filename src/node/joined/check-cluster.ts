@@ -86,7 +86,7 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
         ...report.findings,
         ...findingsOf('FAILED', 'secret key', [problem].flat()),
         ...findingsOf('WARNING', 'secret key', [warning].flat()),
-        ...(await checkBrokers(settings, joined, observer.image)),
+        ...(await checkBrokers(settings, joined, observer.image, controllerRequests)),
         ...findingsOf('FAILED', 'internal topics', await creationProblems(controllerRequests, observer.image)),
         ...findingsOf('WARNING', 'clock', clockFaults(await clockSkewOf(observer))),
       ]

@@ -15,7 +15,6 @@ import { inCallingThread } from '../../broker/log/calling-thread.ts'
 import { loadMetaProperties } from '../../broker/log/meta-properties.ts'
 import { nodeFileSystem } from '../../broker/log/node-file-system.ts'
 import { allowAll } from '../../broker/metadata/authorizer.ts'
-import type { Controller } from '../../broker/metadata/controller-port.ts'
 import { lockstepEndpoint } from '../../broker/metadata/lockstep-nodes.ts'
 import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { ProducerIds } from '../../broker/replica/producer-ids.ts'
@@ -31,7 +30,7 @@ import { NodeForwarding } from '../calls/node-forwarding.ts'
 import { nodeSignatures } from '../calls/node-signatures.ts'
 import { withOtherNodesHealth } from '../calls/other-nodes-health.ts'
 import { deletionMetrics } from '../deletion-metrics.ts'
-import { endAsDuplicate } from '../fatal-errors.ts'
+import { endAsDuplicate, endAsTooOpen } from '../fatal-errors.ts'
 import { makeBroker } from '../node-broker.ts'
 import { addressesOf, advertisedEndpoints, openListeners } from '../node-listeners.ts'
 import { nodeMetrics } from '../node-metrics.ts'
@@ -50,8 +49,8 @@ import { sourceMetrics } from '../source-metrics.ts'
 import type { Startup } from '../startup.ts'
 import { monitorDisk, storageMetrics, storageProblems } from '../storage-health.ts'
 import { setAsideStrayLogs } from '../stray-logs.ts'
-import { BrokerDefaults } from './broker-defaults.ts'
-import { aclWarnings } from './check-brokers.ts'
+import { brokerAuthorizerProblem, controllerAuthorizerProblem } from './authorizer-check.ts'
+import { BrokerDefaults, type BrokerDefaultsOptions } from './broker-defaults.ts'
 import { clusterConnections } from './cluster-connections.ts'
 import { staleMetadata } from './cluster-faults.ts'
 import { controllerOfCoordinators } from './coordinator-topics.ts'
@@ -65,7 +64,7 @@ import { joinedHealth, joinedNodes } from './joined-nodes.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 import { membershipMetrics } from './membership-metrics.ts'
 import { checkNodeKey } from './node-key-check.ts'
-import { openMembership } from './open-membership.ts'
+import { type Membership, openMembership } from './open-membership.ts'
 import { openPlacement, type Placement } from './open-placement.ts'
 import { openTailPeers, tailMetrics } from './open-tails.ts'
 import { peerConnectors } from './peer-connectors.ts'
@@ -89,7 +88,7 @@ export async function startJoinedNode(
 ): Promise<RunningNode> {
   const entered = await enterCluster({ settings, environment, startup })
   settings.credentials.dynamicConfigs = () => dynamicBrokerConfigs(entered.controller.image, settings.nodeId)
-  const brokerConfigs = await followBrokerDefaults({ settings, environment, startup }, entered.controller)
+  const brokerConfigs = await followBrokerDefaults({ settings, environment, startup }, entered)
   const cluster = { ...entered, brokerConfigs }
   const start = { settings: { ...settings, kafka: brokerConfigs.properties }, environment, startup }
   const storage = await openReplicas(start, cluster)
@@ -134,19 +133,31 @@ async function enterCluster({ settings, environment, startup }: Start) {
   return { fs, store, disk, incarnation, clusterId, ...membership }
 }
 
+/** Rejects if the node would be more open than its cluster. A broker that shows this later ends the process. */
 async function followBrokerDefaults(
   { settings, environment: { logger }, startup }: Start,
-  controller: Pick<Controller, 'image'>,
+  { controller, controllerRequests }: Pick<Membership, 'controller' | 'controllerRequests'>,
 ): Promise<BrokerDefaults> {
   const { nodeId, kafka: file, joined } = settings
   const image = () => controller.image
   const connections = await clusterConnections({ nodeId, joined, credentials: settings.credentials, image, clock })
-  const defaults = new BrokerDefaults({ own: file, image, connections, clock, logger })
+  const verdicts: (string | undefined)[] = []
+  let isAdmitted = false
+  const inspect: BrokerDefaultsOptions['inspect'] = async broker => {
+    const problem = await brokerAuthorizerProblem(file, broker, image())
+    if (!isAdmitted) verdicts.push(problem)
+    else if (problem !== undefined) endAsTooOpen(logger, problem)
+  }
+  const defaults = new BrokerDefaults({ own: file, image, connections, inspect, clock, logger })
   startup.onStop('broker defaults', () => {
     defaults.close()
     return connections.close()
   })
   await defaults.start()
+  if (verdicts.length === 0) verdicts.push(await controllerAuthorizerProblem(file, controllerRequests))
+  const problem = verdicts.find(Boolean)
+  if (problem !== undefined) throw new SettingsError([problem])
+  isAdmitted = true
   return defaults
 }
 
@@ -355,7 +366,6 @@ async function serveRest(
 /** Not awaited: the state of the links may have no leader for a while, and REST tells so. */
 function startLinks({ settings, environment: { logger } }: Start, { engine, controller }: Links & Cluster) {
   engine.start().catch(error => logger.error('the link engine did not start', { error: messageOf(error) }))
-  for (const warning of aclWarnings(settings, controller.image)) logger.warn(warning)
   void checkNodeKey(settings, controller.image).then(({ problem, warning }) => {
     if (problem !== undefined) logger.error('this node is incompatible with the other nodes', { problem })
     if (warning !== undefined) logger.warn('this node may be incompatible with the other nodes', { warning })

@@ -73,7 +73,7 @@ test('the check says which rights are missing, one after the other, and what gra
   })
 })
 
-test('the check logs in to the Kafka brokers, too, and tells that their ACLs would not be kept to', {
+test('the check logs in to the Kafka brokers, too, and a node that is more open than they are is refused', {
   skip,
 }, async () => {
   const { nodeProperties } = await secured()
@@ -82,8 +82,9 @@ test('the check logs in to the Kafka brokers, too, and tells that their ACLs wou
   const { problems } = await check({ user: 'lockstep', ...wrong })
   match(problems, /^broker 1 cannot be reached on its listener PLAINTEXT: .*\nbroker 2 cannot be reached/)
   const open = await check({ user: 'lockstep', 'authorizer.class.name': '', 'rest.allow.anonymous': 'true' })
-  strictEqual(open.problems, '')
-  match(open.warnings, /the cluster has \d+ ACLs/)
+  match(open.problems, /^broker \d has an authorizer, but this node has no authorizer/)
+  const everyone = await check({ user: 'lockstep', 'allow.everyone.if.no.acl.found': 'true' })
+  match(everyone.problems, /^broker \d denies access to a resource without an ACL/)
 })
 
 test('a node without a right that it cannot do without does not start, and says why', { skip }, async () => {

@@ -6,8 +6,8 @@
 import { AclPattern, AclPermission, WILDCARD } from '../../../broker/metadata/acl.ts'
 import { AclResource } from '../../../broker/metadata/authorizer.ts'
 import { isRefusal } from '../../../broker/metadata/missing-permission.ts'
-import { probeName } from '../../../broker/metadata/probe-names.ts'
 import { Batcher } from '../../../core/async/batcher.ts'
+import { probeName } from '../../../core/probe-names.ts'
 import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
 import {

@@ -6,7 +6,7 @@
 import { isActiveBroker, javaBrokers } from '../../../broker/metadata/lockstep-nodes.ts'
 import { type MetadataImage, topicByName } from '../../../broker/metadata/metadata-image.ts'
 import { isRefusal, missingPermission } from '../../../broker/metadata/missing-permission.ts'
-import { probeName } from '../../../broker/metadata/probe-names.ts'
+import { probeName } from '../../../core/probe-names.ts'
 import { FIRST_ACL_WARNING } from '../../../core/vocabulary/first-acl-warning.ts'
 import { BrokerError } from '../../../kafka/client/broker-error.ts'
 import { type Connections, perBroker } from '../../../kafka/client/shared-requests.ts'

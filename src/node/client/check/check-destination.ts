@@ -8,11 +8,11 @@ import {
   stateTransactionalId,
 } from '../../../adapters/destination/client/members/names.ts'
 import { missingPermission } from '../../../broker/metadata/missing-permission.ts'
-import { probeName } from '../../../broker/metadata/probe-names.ts'
 import { systemClock } from '../../../core/async/clock.ts'
 import { systemRandom } from '../../../core/async/random.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { silentLogger } from '../../../core/logger.ts'
+import { probeName } from '../../../core/probe-names.ts'
 import { CONFIGURATION, type Finding, finding, findingsOf, messagesOf } from '../../../core/vocabulary/findings.ts'
 import { SourceError } from '../../../core/vocabulary/source-error.ts'
 import type { KafkaClient } from '../../../kafka/client/kafka-client.ts'
