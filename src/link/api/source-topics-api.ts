@@ -44,8 +44,8 @@ export interface ReturningTopic {
 /** Every method throws or rejects with OperationalError. */
 export interface SourceTopicsApi {
   /**
-   * The topics that the link may describe, mirrors or names in a filter, sorted by name. Rejects with LINK_NOT_FOUND or
-   * SOURCE_NOT_AVAILABLE.
+   * The topics that the link may describe, mirrors or names in a filter, sorted by name. A selected prefix that the
+   * link may not describe has a row too, named like `shop.*`. Rejects with LINK_NOT_FOUND or SOURCE_NOT_AVAILABLE.
    */
   list(link: string): Promise<SourceTopicView[]>
   /** Works while the source is unavailable. Rejects with LINK_NOT_FOUND or MIRROR_NAME_NOT_PREFIXED. */

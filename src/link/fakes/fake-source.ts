@@ -71,6 +71,8 @@ export class FakeSource implements SourceClusterFactory {
   pendingCommits: Map<string, readonly string[]> | undefined = new Map()
   /** Groups whose coordinator is offline. */
   readonly offlineGroups = new Set<string>()
+  /** Denies DESCRIBE on further topic names, as ACLs on prefixes do. */
+  hides: (name: string) => boolean = () => false
   readonly deniedGroups = new Set<string>()
   /** The link lacks the permissions to find out from the list that a coordinator is offline. */
   isGroupListUnverified = false
@@ -334,12 +336,16 @@ export class FakeSource implements SourceClusterFactory {
 
   /** As a real source: what may not be described is not in a list. */
   #listed(): string[] {
-    return [...this.topics.keys()].filter(name => !this.unreadable.has(name))
+    return [...this.topics.keys()].filter(name => !this.#isHidden(name))
+  }
+
+  #isHidden(name: string): boolean {
+    return this.unreadable.has(name) || this.hides(name)
   }
 
   #describe(names: readonly string[]): SourceTopic[] {
     this.#beforeRequest()
-    const denied = names.find(name => this.unreadable.has(name))
+    const denied = names.find(name => this.#isHidden(name))
     if (denied !== undefined)
       throw new SourceError('authorization', `the link is not authorized to describe topic ${denied}`)
     return names.flatMap(name => {

@@ -115,7 +115,7 @@ test('a topic that ACLs hide is not mirrored until they let the link see it', { 
     ok(conditions.some(({ name, answer }) => name === 'SOURCE_TOPIC_EXISTS' && answer === 'NO'))
   })
   await link.alter({ 'auto.create.mirror.topics.filters': filters(['hidden', 'LITERAL', 'INCLUDE']) })
-  await eventually(async () => strictEqual((await listed()).get('hidden')?.reason, 'SOURCE_TOPIC_NOT_FOUND'))
+  await eventually(async () => strictEqual((await listed()).get('hidden')?.reason, 'SELECTION_NOT_AUTHORIZED'))
   await send({ op: 'delete-acls', filters: [[]] })
   await isMirrored('hidden')
 })

@@ -252,7 +252,7 @@ export async function judgeSelection(
     reason,
     mirroring_ended,
   }: SourceTopicData): Promise<boolean> => {
-    if (mirroring_ended || reason === 'NO_PRIMARY_SIDE') return true
+    if (mirroring_ended || reason === 'NO_PRIMARY_SIDE' || reason === 'SELECTION_NOT_AUTHORIZED') return true
     if (UNSELECTED.includes(reason ?? '')) return false
     const { conditions } = await admin.rest.get<MirrorExplanation>(`${linkPath(link)}/explain`, { query: { topic } })
     return !conditions.some(({ name, answer }) => FILTER_CONDITIONS.includes(name) && answer === 'NO')

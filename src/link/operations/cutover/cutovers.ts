@@ -40,6 +40,7 @@ import { type AccessOptions, accessFindings } from '../comparison/read-access.ts
 import { selectedTopics } from '../mirrors/mirror-request.ts'
 import { promoteUnchecked, withdrawPromotes } from '../mirrors/promote-mirror.ts'
 import {
+  hiddenTopics,
   leftBehindWarnings,
   pollTopics,
   type UnmirroredTopic,
@@ -255,9 +256,10 @@ export class Cutovers implements CutoversApi {
     const { clock, desired } = this.#context
     const { signal } = this.#term
     const known = new Set(this.#runningTopics(link, selection).filter(topic => desired.mirror(link.linkId, topic)))
-    const unmirrored = await (createsMirrors
-      ? pollTopics(this.#context, link, selection)
-      : unmirroredTopics(this.#context, link, selection))
+    const unmirrored = await Promise.all([
+      (createsMirrors ? pollTopics : unmirroredTopics)(this.#context, link, selection),
+      hiddenTopics(this.#context, link, selection),
+    ])
     const running = this.#runningTopics(link, selection)
     const isBehind = (topic: string): boolean => {
       if (!desired.mirror(link.linkId, topic)) return false
@@ -267,7 +269,7 @@ export class Cutovers implements CutoversApi {
     const untilMs = clock.monotonicMs() + MIRROR_WAIT_MS
     while (running.some(isBehind) && clock.monotonicMs() < untilMs && !signal.aborted)
       await sleep(clock, POLL_MS, signal)
-    return unmirrored
+    return unmirrored.flat()
   }
 
   /** A topic that was created during the cutover stays behind too, even if it has a mirror by now. */

@@ -22,6 +22,7 @@ import { forwardingWarnings } from './forwarding-warnings.ts'
 import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 import { CONNECTION_KEY, connectionError, dialsSource } from './planned-link.ts'
+import { selectionWarnings } from './selection-warnings.ts'
 import { writeWarnings } from './write-warnings.ts'
 
 type Changes = readonly LinkConfigChange[]
@@ -76,13 +77,14 @@ export async function alterLinkConfigs(
   const previews =
     options.validateOnly && !refusal ? await previewAutoCreation(context, { ...link, configs: altered.configs }) : []
   const ofWrites = await writeWarnings(context, link, altered.configs)
+  const ofSelection = await selectionWarnings(context, link, altered.configs)
   return {
     ...(isTried && { isConnected: !refusal }),
     warnings: [
       ...coded('LINK_CHECK', refusal && failure),
       ...deletions,
       ...altered.warnings,
-      ...coded('LINK_CHECK', ...ofWrites),
+      ...coded('LINK_CHECK', ...ofWrites, ...ofSelection),
       ...previews,
     ],
     cleared: altered.cleared,

@@ -17,6 +17,8 @@ import { type PlannedLinkContext, type PlannedLinkSource, withPlannedLink } from
 const CONCURRENT_PREVIEWS = 64
 const LISTING_MS = { existing: 3000, new: 30_000 }
 
+import { SELECTION_KEYS } from './selection-warnings.ts'
+
 interface Subject {
   readonly name: string
   readonly configs: LinkConfigs
@@ -28,8 +30,7 @@ export async function previewAutoCreation(context: PlannedLinkContext, subject: 
   // Only fillers give a first copy limits and costs that are worth reading every selected topic for.
   if (!context.destination.fillers || !configs.must('auto.create.mirror.topics.enable')) return []
   const current = context.desired.linkByName(name)?.configs
-  const keys = ['auto.create.mirror.topics.enable', 'auto.create.mirror.topics.filters']
-  if (current && keys.every(key => current.get(key) === configs.overrides.get(key))) return []
+  if (current && SELECTION_KEYS.every(key => current.get(key) === configs.overrides.get(key))) return []
   try {
     return await withPlannedLink(context, subject, planned => previewTopics(context, planned))
   } catch (error) {

@@ -7,6 +7,7 @@ import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/i
 import { type TopicOrigin, type TopicOrigins, topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
+import { hiddenSelection } from '../../remote/topics/hidden-selection.ts'
 import { sharedSelection } from '../../remote/topics/shared-selection.ts'
 import { autoCreateConditions, isBlocker, mayBeMirrored } from '../../remote/topics/topic-conditions.ts'
 import {
@@ -55,11 +56,20 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
   const ofPeer = new Set(view.kind === 'read' ? view.contents.mirrorTopicsOf(link.linkId) : [])
   const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
   const sources = factSources(context, link)
-  return namesOf(context, facts, found).map(sourceTopic => {
+  const known = new Set([
+    ...found.keys(),
+    ...presentMirrors(context, link.linkId).map(({ sourceTopic }) => sourceTopic),
+  ])
+  const hidden = new Map(
+    (await querySource(name, source, () => hiddenSelection(source, facts, known))).map(one => [one.name, one.message]),
+  )
+  return namesOf(facts, [...known, ...hidden.keys()]).map(sourceTopic => {
     const topic = found.get(sourceTopic)
     const atSource: AtSource = topic ? { kind: 'found', topic } : { kind: 'missing' }
     const judged = topicFacts(sources, facts, { name: sourceTopic, atSource, origins })
-    const { mirrored, reason, message } = topicVerdict(judged)
+    const { mirrored, reason, message } = hidden.has(sourceTopic)
+      ? { mirrored: false, reason: 'SELECTION_NOT_AUTHORIZED', message: hidden.get(sourceTopic) ?? null }
+      : topicVerdict(judged)
     const isReversed = judged.origin.kind === 'mirror' && judged.origin.isLoop
     const wasMirrored = judged.mirror !== undefined || ofPeer.has(sourceTopic)
     return {
@@ -75,13 +85,12 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
   })
 }
 
-/** The sorted names of the source's topics, the mirrored topics, and the topics in literal INCLUDE filters. */
-function namesOf(context: Context, link: LinkFacts, found: ReadonlyMap<string, SourceTopic>): string[] {
-  const mirrored = presentMirrors(context, link.linkId).map(({ sourceTopic }) => sourceTopic)
+/** Adds the topics in literal INCLUDE filters, and sorts the names. */
+function namesOf(link: LinkFacts, others: readonly string[]): string[] {
   const named = link.filters.filter(
     ({ filterType, patternType, name }) => filterType === 'INCLUDE' && patternType === 'LITERAL' && name !== '*',
   )
-  return [...new Set([...found.keys(), ...mirrored, ...named.map(({ name }) => name)])].sort()
+  return [...new Set([...others, ...named.map(({ name }) => name)])].sort()
 }
 
 async function explainTopic(

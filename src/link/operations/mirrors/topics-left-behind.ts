@@ -10,6 +10,7 @@ import type { MirrorSelection } from '../../api/engine-api.ts'
 import { isNeverMirrored } from '../../config/topic-rules.ts'
 import type { SourceTopic } from '../../ports/index.ts'
 import { topicOrigins } from '../../remote/status/chain-rules.ts'
+import { hiddenSelection } from '../../remote/topics/hidden-selection.ts'
 import { autoCreateConditions, type ConditionName, isBlocker } from '../../remote/topics/topic-conditions.ts'
 import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-facts.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
@@ -86,6 +87,22 @@ export async function unmirroredTopics(
         ? { sourceTopic, kind: 'due', reason: 'Its mirror has not been created yet.' }
         : { sourceTopic, kind: 'blocked', reason: `Its mirror could not be created: ${failure}` }
     })
+}
+
+/** The selected topics and prefixes that the link may not describe. Rejects if the source does not respond. */
+export async function hiddenTopics(
+  context: Context,
+  link: LinkRecord,
+  selection: MirrorSelection,
+): Promise<UnmirroredTopic[]> {
+  if ('names' in selection) return []
+  const { runtime, source } = requireRunning(context, link.linkId)
+  const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
+  const mirrored = new Set(context.desired.mirrorsOf(link.linkId).map(({ sourceTopic }) => sourceTopic))
+  const isSelected = matcherOf(selection)
+  return (await source.whileResponding(() => hiddenSelection(source, facts, mirrored)))
+    .filter(({ example }) => isSelected(facts.prefix + example))
+    .map(({ name, message }) => ({ sourceTopic: name, kind: 'blocked', reason: message }))
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Preflight checks of the link principal's permissions on the remote cluster. Queries what the survey lacks. */
 
 import { messageOf } from '../../../core/errors.ts'
+import { ZERO_UUID } from '../../../core/uuid.ts'
 import type { CheckList } from '../../api/check-list.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
@@ -15,6 +16,9 @@ import {
   type SurveyedTopics,
 } from '../../ports/index.ts'
 import { denialHints, grantHint } from '../topics/grant-hint.ts'
+import { hiddenSelection } from '../topics/hidden-selection.ts'
+import { UNSHARED } from '../topics/shared-selection.ts'
+import { linkFacts } from '../topics/topic-facts.ts'
 import { hintOf, sentence, validationFailed } from './reach-checks.ts'
 import { some } from './some-names.ts'
 import { checkWrites } from './write-check.ts'
@@ -48,10 +52,16 @@ export async function checkAccess(checks: CheckList, survey: SourceSurvey, subje
 async function checkTopics(
   checks: CheckList,
   { names, unreadable, configsError }: SurveyedTopics,
-  { source }: AccessSubject,
+  { link, configs, source }: AccessSubject,
 ): Promise<void> {
   const own = names.filter(name => !isNeverMirrored(name))
-  if (own.length === 0)
+  const facts = linkFacts({ linkId: ZERO_UUID, name: link }, configs, undefined, UNSHARED)
+  const hidden = await hiddenSelection(source, facts, new Set(names)).then(
+    found => found.map(({ message }) => message),
+    error => [`Could not check whether the link may describe all selected topics: ${messageOf(error)}.`],
+  )
+  if (hidden.length > 0) checks.warn('DESCRIBE_TOPICS', hidden.join('\n'))
+  else if (own.length === 0)
     checks.warn(
       'DESCRIBE_TOPICS',
       'The link found no topics to mirror on the remote cluster.',
