@@ -14,7 +14,7 @@ import { shellWord } from '../core/shell-words.ts'
 import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
-import { dependenciesOf, referencedSecurity } from '../tools/plan/client-references.ts'
+import { dependenciesOf, referencedSecurity, storesOf } from '../tools/plan/client-references.ts'
 import { earlierFiles, earlierNodes, PlanDirectoryError } from '../tools/plan/files/earlier-files.ts'
 import { SIDES, type Side } from '../tools/plan/files/grant-script.ts'
 import { writePlan } from '../tools/plan/files/plan-directory.ts'
@@ -216,6 +216,7 @@ async function withAccess<T>(
   const flag = `--${side}-command-config`
   const file = path === undefined ? undefined : resolve(path)
   let security = new Map<string, string>()
+  let stores: string[]
   if (file !== undefined && (UNSAFE_PATH.test(file) || statSync(file, { throwIfNoEntry: false })?.isFile() === false))
     throw new UsageError(
       `${flag}: the nodes read secrets from this file, so it must be a regular file without : , { } " or \\ in its path`,
@@ -224,11 +225,19 @@ async function withAccess<T>(
     try {
       if (file !== undefined)
         security = referencedSecurity(file, readPropertiesFile(file), await readCommandConfig(file))
+      stores = await storesOf(security)
     } catch (error) {
       throw new UsageError(`${path}: ${messageOf(error)}`)
     }
     const addresses = cluster.kafka.options.settings.bootstrapServers.join(',')
-    return await use({ bootstrapServers: addresses, cluster, security, file, principal: options[`${side}Principal`] })
+    return await use({
+      bootstrapServers: addresses,
+      cluster,
+      security,
+      stores,
+      file,
+      principal: options[`${side}Principal`],
+    })
   })
 }
 

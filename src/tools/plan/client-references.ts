@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { formatJaas, parseJaas } from '../../core/jaas.ts'
 import { keyOf, translateProperties } from '../../kafka/client/properties/client-properties.ts'
 import { clientSchema } from '../../kafka/client/properties/parse-client-properties.ts'
-import { REFERENCE } from '../../kafka/client/security/secret-references.ts'
+import { REFERENCE, resolveReferences } from '../../kafka/client/security/secret-references.ts'
 import { PUBLIC_OPTION } from '../../link/config/declared-configs.ts'
 
 type Properties = ReadonlyMap<string, string>
@@ -65,4 +65,22 @@ export function dependenciesOf(properties: Properties): { files: string[]; varia
       else files.add(path ?? last)
   }
   return { files: [...files], variables: [...variables] }
+}
+
+/**
+ * The files that the properties name once their references are resolved, such as a trust store in a JAAS config that
+ * has a secret. A node lets a link open them only if its allow-list has them. Rejects if a reference cannot be resolved.
+ */
+export async function storesOf(properties: Properties): Promise<string[]> {
+  const settings: (readonly [name: string, value: string])[] = []
+  for (const [name, value] of properties) {
+    const isJaas = name === 'sasl.jaas.config' && value !== ''
+    if (!isJaas && !PATH_PROPERTY.test(name)) continue
+    const { text } = await resolveReferences(value, {})
+    settings.push(...(isJaas ? parseJaas(text).options : [[name, text] as const]))
+  }
+  return settings
+    .filter(([name]) => PATH_PROPERTY.test(name) || name === 'keyTab' || name === 'ticketCache')
+    .map(([, path]) => path.trim().replace(/^FILE:/, ''))
+    .filter(path => path.startsWith('/'))
 }

@@ -11,6 +11,8 @@ export interface ClusterAccess {
   readonly cluster: HostCluster
   /** The security properties of the client file, with references in place of its secrets. */
   readonly security: ReadonlyMap<string, string>
+  /** The key stores, trust stores and keytabs that `security` names, also through its references. */
+  readonly stores?: readonly string[]
   /** The absolute path of the client file. */
   readonly file: string | undefined
   /** The client's principal, if the operator has stated it. */

@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { grantOptions } from '../../core/grant-options.ts'
 import { applicationsOf } from './applications.ts'
 import { chooseMode, modeInUse, workingMode } from './choose-mode.ts'
-import { dependenciesOf, referencedSecurity } from './client-references.ts'
+import { dependenciesOf, referencedSecurity, storesOf } from './client-references.ts'
 import { estimate } from './estimates.ts'
 import { earlierNodes } from './files/earlier-files.ts'
-import { propertiesText } from './files/node-properties.ts'
+import { linkAllowLists, propertiesText } from './files/node-properties.ts'
 import { chooseNodeIds, joinedNodes } from './node-ids.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
@@ -181,6 +181,18 @@ test("a client file's secrets become references to it", () => {
     'ssl.truststore.password': reference('ssl.truststore.password'),
   })
   deepStrictEqual(dependenciesOf(security), { files: ['/etc/old.properties', '/etc/ca.jks'], variables: [] })
+})
+
+test("the nodes' allow-list has the stores inside a JAAS config that the plan only refers to", async t => {
+  process.env['LINK_TEST_JAAS'] =
+    'M required clientSecret="s" ssl.truststore.location="/etc/idp.pem" ticketCache="FILE:/run/cc";'
+  t.after(() => delete process.env['LINK_TEST_JAAS'])
+  const security = new Map([
+    ['sasl.jaas.config', `\${env:LINK_TEST_JAAS}`],
+    ['ssl.truststore.location', '/etc/ca.jks'],
+  ])
+  const [paths] = linkAllowLists(security, await storesOf(security))
+  deepStrictEqual(paths, ['config.providers.file.param.allowed.paths', '/etc/ca.jks,/etc/idp.pem,/run/cc'])
 })
 
 test("a cluster's names stay text in a script and in a properties file", () => {

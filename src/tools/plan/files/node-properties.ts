@@ -102,10 +102,10 @@ export function clientModeEntries(destination: ClusterScan, place: PlanPlace): M
 }
 
 /** Links may read and call only what this plan's link needs. */
-export function linkAllowLists(link: ReadonlyMap<string, string>): Entries {
+export function linkAllowLists(link: ReadonlyMap<string, string>, stores: readonly string[] = []): Entries {
   const { files, variables } = dependenciesOf(link)
   return [
-    ['config.providers.file.param.allowed.paths', files.join(',')],
+    ['config.providers.file.param.allowed.paths', [...new Set([...files, ...stores])].join(',')],
     ['config.providers.env.param.allowlist.pattern', ['LINK_.*', ...variables].join('|')],
   ]
 }
@@ -154,7 +154,7 @@ export function nodeProperties(plan: PlanDraft, node: NodeAddress): Map<string, 
     ['rest.users', join(directory, 'users')],
     ['rest.metrics.password.file', join(directory, METRICS_PASSWORD_FILE)],
     ['lockstep.secret.key.file', join(directory, 'secret.key')],
-    ...linkAllowLists(plan.source.access.security),
+    ...linkAllowLists(plan.source.access.security, plan.source.access.stores),
     ...tokenUrls(plan),
     ['lockstep.schema.registry.allowed.urls', ''],
   ])
