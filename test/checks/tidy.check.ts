@@ -113,6 +113,7 @@ const LAYERS: Record<string, readonly string[]> = {
     'broker/metadata',
     'link',
     'adapters/source',
+    'kafka/network/tls/pem.ts',
     'kafka/network/tls/principal-mapping.ts',
     'broker/controller/joined',
     'adapters/destination/client',

@@ -186,7 +186,7 @@ test('the report has what is there, and calls unknown what the principal cannot 
   deepStrictEqual([topic('shop.topic-19'), topic('shop.topic-1').bytes], [undefined, 0])
   ok(topic('shop.topic-0').bytes > 300)
   deepStrictEqual([plan.topics_complete, plan.first_copy.bytes, plan.first_copy.ms], [false, null, null])
-  deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['client', 1, 2])
+  deepStrictEqual([plan.mode, plan.nodes.count, plan.source.acls], ['joined', 1, 2])
   match(JSON.stringify(plan.findings), /For a complete inventory.*not synced: segment\.ms/)
   deepStrictEqual(
     plan.missing_permissions.map(({ command }: { command: string }) => command.replace(/.* User:carol /, '')),
