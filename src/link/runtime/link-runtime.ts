@@ -19,6 +19,7 @@ import { type FetchWarnings, fetchWarningsOf } from '../mirror/transient-errors.
 import { type SourceCluster, SourceError, type SourceProbe } from '../ports/index.ts'
 import { PrimarySides } from '../remote/status/primary-sides.ts'
 import { SourceStatus } from '../remote/status/source-status.ts'
+import type { LinkIdentity } from '../remote/status/status-records.ts'
 import { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { createsMirrors, type SharedSelection, sharedSelection } from '../remote/topics/shared-selection.ts'
 import { hasEndedCut } from '../state/cut-visibility.ts'
@@ -80,8 +81,8 @@ export class LinkRuntime {
   readonly autoCreation = new AutoCreation()
   readonly withheldAclChanges: WithheldChanges = { latest: undefined }
   #lastAclRound = noLastRound()
-  /** The names under which a bidirectional link authenticates at its peer, for the status topic. */
-  users: readonly string[] | undefined
+  /** For the status topic. Only a change replaces it. */
+  identity: LinkIdentity = {}
   readonly activity: SourceActivity
   readonly tunnel: LinkTunnel
   readonly stranded: StrandedRecords
@@ -358,9 +359,9 @@ export class LinkRuntime {
       sets: this.sets,
       withheldAclChanges: this.withheldAclChanges,
       lastAclRound: () => this.#lastAclRound,
-      noteUsers: users => {
-        const isNew = String(users) !== String(this.users ?? [])
-        if (isNew) this.users = users
+      noteIdentity: identity => {
+        const isNew = JSON.stringify(identity) !== JSON.stringify(this.identity)
+        if (isNew) this.identity = identity
         return isNew
       },
       writes: this.#writes,

@@ -15,6 +15,7 @@ import { topicOrigins } from '../remote/status/chain-rules.ts'
 import type { PrimarySides } from '../remote/status/primary-sides.ts'
 import { isOutage, mayHaveUnpublishedFence, type SourceStatusView, trueConfigs } from '../remote/status/source-chain.ts'
 import type { SourceStatus } from '../remote/status/source-status.ts'
+import type { LinkIdentity } from '../remote/status/status-records.ts'
 import type { AutoCreation } from '../remote/topics/auto-creation.ts'
 import { createsMirrors, type SharedSelection } from '../remote/topics/shared-selection.ts'
 import { linkFacts } from '../remote/topics/topic-facts.ts'
@@ -74,8 +75,8 @@ export interface TaskedLink {
   readonly sets: LinkSets
   readonly withheldAclChanges: WithheldChanges
   readonly lastAclRound: () => LastRound
-  /** Returns true if the names differ from the published ones. */
-  readonly noteUsers: (users: readonly string[]) => boolean
+  /** Returns true if it differs from the published one. */
+  readonly noteIdentity: (identity: LinkIdentity) => boolean
   readonly writes: SyncWrites
   readonly sides: () => PrimarySides
   readonly selection: () => SharedSelection
@@ -340,12 +341,17 @@ function peerRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions['work'
   let knownSelection: string | undefined
   const wayBack = new WayBackCheck(parts.clock)
   const writes = new WayBackWrites(parts)
+  let nodePrincipals: readonly string[] | undefined
+  // The peer's ACL sync must not take the grants of this link and its nodes for an application's.
+  const publishIdentity = async (): Promise<void> => {
+    nodePrincipals ??= (await parts.destination.describeAccess()).ownPrincipals
+    const users = await link.source.admin.ownUserNames()
+    if (link.noteIdentity({ users, nodePrincipals })) parts.published().catch(() => {})
+  }
   return async signal => {
     const record = parts.desired.link(link.linkId)
     if (!record) return []
-    // The peer's ACL sync must not take the grants of this link for an application's.
-    const users = await link.source.admin.ownUserNames().catch(() => undefined)
-    if (users && link.noteUsers(users)) parts.published().catch(() => {})
+    await publishIdentity().catch(() => {})
     const view = await link.status.newest()
     const errors = await checkPeer(parts, view, record)
     // After a switch, the primary's new topics need not wait for the next period.

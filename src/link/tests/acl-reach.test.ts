@@ -218,6 +218,14 @@ test("the grants of the peer's link stay, whatever the primary grants to that na
   deepEqual([pair.has(grant), await pair.warnings(east, 'ACCESS_REVOKED')], [[true, false], ''])
 })
 
+test("the grants of the primary's nodes are neither copied nor missed", async t => {
+  const pair = await linked(t)
+  createAcls(pair.east, 'ALLOW node WRITE TOPIC *', 'ALLOW node WRITE TRANSACTIONAL_ID *')
+  await pair.sync()
+  assertAclsOf('node', pair.west, [])
+  deepEqual([listed(pair.west), await pair.warnings(pair.west, 'ACCESS_LOST')], [[], ''])
+})
+
 test('the ACLs of a principal that belongs to one site stay at that site', async t => {
   const pair = await linked(t)
   const { east, west } = pair

@@ -137,7 +137,7 @@ describe(`a primary in ${eastMode} mode, and a standby in ${westMode} mode`, { s
         async () => match(await west.run('acl list --withheld'), /no\s+evidence\s+of\s+a\s+revocation/),
         WAIT,
       )
-      match((await west.attempt('status')).output, /has\s+lost\s+the\s+link's\s+topics/)
+      await eventually(async () => match((await west.attempt('status')).output, /has\s+lost\s+the\s+link's/), WAIT)
       await west.run(`mirror failover ${ORDERS} ${FORCED}`)
       strictEqual((await west.application.consume(ORDERS))[0]?.records.length, 3)
     }),

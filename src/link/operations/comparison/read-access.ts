@@ -22,7 +22,7 @@ import { lateBlocksOf } from '../../state/records/late-blocks.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { linkOnlyPrincipals } from '../../tasks/acls/acl-scope.ts'
 import { afterRelease, withoutFenceAcls } from '../../tasks/acls/fence-acls.ts'
-import { sitePrincipalsOf } from '../../tasks/acls/link-scope.ts'
+import { peerNodesOf, sitePrincipalsOf } from '../../tasks/acls/link-scope.ts'
 import { groupKinds } from '../../tasks/groups/group-kinds.ts'
 import { listSourceGroups } from '../../tasks/groups/list-source-groups.ts'
 import { mayHaveMembers } from '../../tasks/groups/source-groups.ts'
@@ -164,7 +164,10 @@ async function sourceAccess(
     source.admin.ownUserNames().catch(() => []),
   ])
   const forwards = configs.must('mirror.produce.forwarding.enable')
-  const ownPrincipals = [...linkOnlyPrincipals(users, rules.kind === 'acls' ? rules.acls : [], forwards)]
+  const ownPrincipals = [
+    ...linkOnlyPrincipals(users, rules.kind === 'acls' ? rules.acls : [], forwards),
+    ...peerNodesOf(runtime.sides()),
+  ]
   return { rules, scramUsers, quotas, ownPrincipals, usesIam }
 }
 

@@ -64,6 +64,7 @@ const linkTable = message({
     keepsRetention: bool({ tag: 5 }),
     users: list(string, { tag: 6 }),
     sitePrincipals: list(string, { tag: 7 }),
+    nodePrincipals: list(string, { tag: 8 }),
   },
 })
 
@@ -161,8 +162,12 @@ const mirrorOf = ({ scope, name }: StateKey) => ({ linkId: scope, mirrorTopic: n
 const decoders: Readonly<Record<number, (key: StateKey, body: Buffer) => StatusChange>> = {
   [statusKinds.cluster]: (key, body) => ({ kind: 'cluster', key, record: clusterTable.decode(body, version) }),
   [statusKinds.link]: (key, body) => {
-    const { users, sitePrincipals, ...link } = linkTable.decode(body, version)
-    const lists = { ...(users.length > 0 && { users }), ...(sitePrincipals.length > 0 && { sitePrincipals }) }
+    const { users, sitePrincipals, nodePrincipals, ...link } = linkTable.decode(body, version)
+    const lists = {
+      ...(users.length > 0 && { users }),
+      ...(sitePrincipals.length > 0 && { sitePrincipals }),
+      ...(nodePrincipals.length > 0 && { nodePrincipals }),
+    }
     return { kind: 'link', key, record: { linkId: key.scope, ...link, ...lists } }
   },
   [statusKinds.mirror]: (key, body) => {

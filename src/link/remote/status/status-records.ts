@@ -29,6 +29,8 @@ export interface LinkStatus {
   readonly aclFilters?: string | undefined
   /** The names under which a bidirectional link authenticates at its peer. Absent if they are unknown. */
   readonly users?: readonly string[]
+  /** The principals of its cluster's nodes, and of the brokers that they have joined. Absent if they are unknown. */
+  readonly nodePrincipals?: readonly string[]
   /** The `acl.sync.site.principals` of a bidirectional link. Absent if there are none. */
   readonly sitePrincipals?: readonly string[]
   /** The link syncs neither `retention.ms` nor `retention.bytes`. Releases before 0.7.0 do not publish it. */
@@ -38,6 +40,9 @@ export interface LinkStatus {
   /** The error of the link's PeerCheck task. Undefined if there is none, or if it is not published. */
   readonly problem: string | undefined
 }
+
+/** Who Lockstep is at the two clusters of a bidirectional link. */
+export type LinkIdentity = Pick<LinkStatus, 'users' | 'nodePrincipals'>
 
 /** One topic of one cluster in the chain behind a mirror. */
 export interface ChainHop {

@@ -26,7 +26,7 @@ import {
   reversalStatusKey,
   stopPointStatusKey,
 } from './status-key.ts'
-import type { LinkStatus, PublishedConfig } from './status-records.ts'
+import type { LinkIdentity, LinkStatus, PublishedConfig } from './status-records.ts'
 
 /** The topic configs that a link may copy. Readers take all others from DescribeConfigs. */
 const publishedConfigs = [
@@ -49,9 +49,7 @@ export interface WantedStatusParts {
   readonly destination: Pick<Destination, 'clusterId' | 'fence' | 'appender' | 'reverseLimits'>
   readonly topicConfigs: Pick<MirrorTopicConfigs, 'of'>
   readonly chains: KnownChains
-  runtime(
-    linkId: Uuid,
-  ): { task(name: TaskName): WhatTask | undefined; readonly users?: readonly string[] | undefined } | undefined
+  runtime(linkId: Uuid): { task(name: TaskName): WhatTask | undefined; readonly identity?: LinkIdentity } | undefined
 }
 
 interface WhatTask {
@@ -79,7 +77,7 @@ const syncedAcls = ({ mode, configs }: LinkRecord): string | undefined =>
   mode === 'BIDIRECTIONAL' && configs.get('acl.sync.enable') === 'true' ? configs.get('acl.filters') : undefined
 
 interface OfLink {
-  readonly users: readonly string[] | undefined
+  readonly identity: LinkIdentity | undefined
   readonly link: LinkRecord
   readonly problem: string | undefined
   readonly published: StateRecord
@@ -115,13 +113,11 @@ export class WantedStatus {
     for (const link of desired.links()) {
       const known = this.#ofLinks.get(link.linkId)
       const runtime = this.#parts.runtime(link.linkId)
-      const users = runtime?.users
+      const identity = runtime?.identity
       const problem = runtime?.task('PeerCheck')?.errors[0]?.message
-      const isSame = known?.link === link && known.problem === problem && known.users === users
-      const published = isSame
-        ? known.published
-        : linkStatusRecord({ ...linkStatus(link, problem), ...(users && { users }) })
-      ofLinks.set(link.linkId, { link, problem, users, published })
+      const isSame = known?.link === link && known.problem === problem && known.identity === identity
+      const published = isSame ? known.published : linkStatusRecord({ ...linkStatus(link, problem), ...identity })
+      ofLinks.set(link.linkId, { link, problem, identity, published })
       wanted.set(stateKeyText(linkStatusKey(link.linkId)), published)
     }
     this.#ofLinks = ofLinks

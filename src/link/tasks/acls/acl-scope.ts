@@ -68,6 +68,8 @@ export interface AclSelection {
 export interface AclScope extends AclSelection {
   /** The names under which the link authenticates. */
   readonly users: readonly string[]
+  /** The principals of the source's own nodes, which need no grants here. */
+  readonly nodes?: readonly string[]
   /** The entries that the link has copied earlier. */
   readonly copied?: readonly AclBinding[]
 }
@@ -118,10 +120,10 @@ export interface ScopedAcls {
  * topics' principals count. Cluster ACLs never do.
  */
 export function scopedAcls(acls: readonly AclBinding[], scope: AclScope): ScopedAcls {
-  const { configs, mirrored, inherited = [], users, copied = [] } = scope
+  const { configs, mirrored, inherited = [], users, nodes = [], copied = [] } = scope
   const [topics, groups] = [topicFiltersOf(configs), includedGroups(configs)]
   const names = new Set(mirrored)
-  const own = linkOnlyPrincipals(users, acls, configs.must('mirror.produce.forwarding.enable'))
+  const own = linkOnlyPrincipals(users, acls, configs.must('mirror.produce.forwarding.enable')).union(new Set(nodes))
   const ofTopics = acls.filter(
     acl =>
       aclResourceTypes[acl.resourceType] === 'TOPIC' &&

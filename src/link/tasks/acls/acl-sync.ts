@@ -23,7 +23,7 @@ import { narrowingOf, scopedAcls } from './acl-scope.ts'
 import { type AclFacts, type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
 import { forgetCommon, forgetKept, portions, recordCommon, recordKept } from './known-acls.ts'
-import { linkScope } from './link-scope.ts'
+import { linkScope, peerNodesOf } from './link-scope.ts'
 import { hasLostTopics } from './lost-source.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
@@ -198,7 +198,7 @@ async function scopeOf(parts: AclSyncParts, acls: readonly AclBinding[]): Promis
   const atSource = new Set(acls.map(aclText))
   const covering = coveringAmong(acls.filter(narrowingOf(selection)))
   const copied = desired.ownedAcls(linkId).filter(acl => atSource.has(aclText(acl)) || covering(acl).length > 0)
-  const { entries, tooWide } = scopedAcls(acls, { ...selection, users, copied })
+  const { entries, tooWide } = scopedAcls(acls, { ...selection, users, nodes: peerNodesOf(parts.sides()), copied })
   const found = [...entries, ...tooWide]
   return [...found, ...without(copied, found)]
 }

@@ -26,3 +26,7 @@ export const sitePrincipalsOf = (configs: LinkConfigs, { peer }: PrimarySides): 
       name.replaceAll('%2C', ','),
     ),
   )
+
+/** The principals of the peer's nodes. Applications may share the two that are left out. */
+export const peerNodesOf = ({ peer }: PrimarySides): string[] =>
+  peer?.nodePrincipals?.filter(principal => principal !== 'User:*' && principal !== 'User:ANONYMOUS') ?? []
