@@ -243,3 +243,21 @@ test('the ACLs of a principal that belongs to one site stay at that site', async
     deepEqual([ofEast, ofWest].flatMap(pair.has), [true, false, false, true])
   }
 })
+
+test('a promote and a cutover to a former primary refuse to undo a revocation, as a reverse does', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  createAcls(east, 'ALLOW report READ TOPIC *')
+  await pair.act(west, REVERSE)
+  deleteAcls(west, 'ALLOW report READ TOPIC shop.*')
+  await pair.sync()
+  const statusOf = async (accept: string[]) => {
+    const checking = east.engine.cutovers.check('twin', { ...ALL, accept })
+    await pair.pass(20_000, 1000)
+    const findings = (await checking).checks.flatMap(check => check.findings)
+    return findings.find(({ code }) => code === 'ACCESS_REVOKED')?.status
+  }
+  deepEqual([await statusOf([]), await statusOf(['ACCESS_REVOKED'])], ['FAILED', 'WARNING'])
+  match((await responded(pair, runAction(east, 'promote', ALL)))?.errorMessage ?? '', /--accept ACCESS_REVOKED/)
+  await pair.act(east, 'promote', { ...ALL, accept: ['ACCESS_REVOKED'] })
+})

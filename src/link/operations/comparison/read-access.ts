@@ -2,6 +2,7 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverSettings } from '../../../core/vocabulary/cutover-settings.ts'
+import { howToAccept } from '../../../core/vocabulary/losses.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import {
   type AccessComparison,
@@ -46,6 +47,8 @@ export interface AccessFindings {
   /** The readiness report omits these, because revoking access at the source is a normal step of a migration. */
   readonly revoked: Finding[]
   readonly revokedUsers: Finding[]
+  /** The revocations that a planned move back to a former primary would undo. */
+  readonly blockers: Finding[]
 }
 
 /** The resources that could be found, and why others may be missing. */
@@ -110,6 +113,7 @@ export async function accessFindings(
   } as const
   // Like Lockstep's own users, these need no credentials or quotas at the other site.
   const ofUsers = { ...comparison, source: { ...source, ownPrincipals: [...source.ownPrincipals, ...sitePrincipals] } }
+  const revoked = revokedAccess(comparison, { ...context, linkId, configs, sides })
   const hasAcls = source.rules.kind !== 'unknown' && [source, destination].some(({ rules }) => rules.kind === 'acls')
   const unknown = (status: Finding['status'], subject: string, { problem }: Found): Finding[] =>
     hasAcls && problem !== undefined
@@ -130,7 +134,10 @@ export async function accessFindings(
     ],
     users: compareUnmoved(ofUsers),
     revokedUsers: revokedUsers(ofUsers),
-    revoked: revokedAccess(comparison, { ...context, linkId, configs, sides }),
+    revoked,
+    blockers: revoked
+      .filter(({ code }) => sides.isFormerPrimary && code === 'ACCESS_REVOKED')
+      .map(one => ({ ...one, status: 'FAILED', message: `${one.message} ${howToAccept('ACCESS_REVOKED')}` })),
   }
 }
 

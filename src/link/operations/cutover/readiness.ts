@@ -135,7 +135,7 @@ export async function checkReadiness(link: CheckedLink, request: CutoverRequest)
       ).flat(),
       ...checkRetention(await preview.catch(() => [])),
     ]),
-    run('acls', 'WARNING', async () => (await access).acls),
+    run('acls', 'WARNING', async () => [...(await access).acls, ...(await access).blockers]),
     run('users', 'WARNING', async () => (await access).users),
     // The dry run of the promote has run a round of schema sync.
     ...(link.schemas.isEnabled ? [run('schemas', 'FAILED', () => preview.then(() => checkSchemas(link)))] : []),

@@ -1,7 +1,8 @@
-/** After a reverse, ACLs flow the other way. That would undo every change of the source that this cluster lacks. */
+/** A reverse makes this cluster's ACLs the primary's, which would undo every revocation that it lacks. So does a promote. */
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { type Acceptance, accepts, howToAccept } from '../../../core/vocabulary/losses.ts'
+import { type Acceptance, accepts } from '../../../core/vocabulary/losses.ts'
+import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
 import { accessFindings } from '../comparison/read-access.ts'
 
@@ -11,14 +12,14 @@ const SYNC_MS = 5000
 const COMPARISON_MS = 15_000
 
 /**
- * Syncs the ACLs once more, and resolves to why the reverse would still undo a revocation. Never rejects. The comparison
+ * Syncs the ACLs once more, and resolves to why the action would still undo a revocation. Never rejects. The comparison
  * of the clusters reports ACLs that cannot be read.
  */
 export async function aclBlocker(
   context: Context,
   linkId: Uuid,
   { topics, validateOnly, accept }: Acceptance & { readonly topics: readonly string[]; readonly validateOnly: boolean },
-): Promise<string | undefined> {
+): Promise<Warning | undefined> {
   const { clock, desired } = context
   const runtime = context.runtime(linkId)
   const task = runtime?.task('AclSync')
@@ -35,8 +36,10 @@ export async function aclBlocker(
   const found = await withDeadline(clock, COMPARISON_MS, signal =>
     accessFindings(context, linkId, mirrors, { signal }),
   ).catch(() => undefined)
-  if (!found) return 'the ACLs of the two clusters could not be compared in time. Try again'
-  if (!found.revoked.some(({ code }) => code === 'ACCESS_REVOKED')) return undefined
-  const remedy = `lockstep drill prints the commands that delete them. ${howToAccept('ACCESS_REVOKED').replace(/\.$/, '')}`
-  return `this cluster has ACLs that the source has revoked. ${remedy}`
+  const code = 'ACCESS_REVOKED'
+  if (!found) return { code, message: 'The ACLs of the two clusters could not be compared in time. Try again.' }
+  if (!found.revoked.some(one => one.code === code)) return undefined
+  const message =
+    'This cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them.'
+  return { code, message }
 }

@@ -3,8 +3,9 @@
 import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { Phases } from '../../../core/async/phases.ts'
 import type { MirrorAction } from '../../../core/vocabulary/mirror-actions.ts'
-import { coded } from '../../../core/vocabulary/warnings.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { AlterMirrorRow, MirrorLagView } from '../../api/engine-api.ts'
+import { UnacceptedLoss } from '../../api/unaccepted-loss.ts'
 import { splitSetWarnings, unitsOfSets } from '../../consistency/cut-guards.ts'
 import { type OperationContext, requireLink } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
@@ -56,7 +57,11 @@ export async function alterMirrors(
   const polled = isByPattern && work.movesClients ? await leftBehindByPromote(context, link, request) : []
   const selected = selectedTopics(context, link, { selection, more })
   const topics = isByPattern && work.reverses ? withoutReversed(context, link, selected) : selected
-  const blocker = work.reverses ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
+  // Revoking access at the source is a normal step of a migration. A cutover has its own check.
+  const isPromoteBack =
+    request.action === 'promote' && !request.isOfCutover && context.runtime(link.linkId)?.sides().isFormerPrimary
+  const blocker =
+    work.reverses || isPromoteBack ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
   const guardSelection = selectionGuard(context, link.linkId, request)
   const unit = unitOf(context, link, work, { topics, together: request.together === true, guardSelection, request })
   const ofSets = work.movesClients ? splitSetWarnings(context.desired, link.linkId, topics) : []
@@ -148,7 +153,7 @@ interface Plan extends AlterMirrorsRequest, Unit, KeepingRequest {
   readonly topics: readonly string[]
   readonly work: ActionWork
   readonly phases: Phases
-  readonly blocker: string | undefined
+  readonly blocker: Warning | undefined
 }
 
 type Work = (context: OperationContext, id: MirrorId, plan: Plan) => Promise<ActionResult>
@@ -180,12 +185,14 @@ interface ActionWork {
 
 const actions: Record<Action, ActionWork> = {
   promote: {
-    run: (context, id, plan) => {
+    run: async (context, id, plan) => {
+      if (plan.blocker) throw new UnacceptedLoss(plan.blocker)
       // A promote joins its unit after its own checks, which explain an unreachable source better, and before any change.
       const joinUnit: JoinUnit = () => plan.guardGroups(id.mirrorTopic).then(plan.joinUnit)
-      return promoteMirror(context, id, { ...plan, joinUnit })
+      return await promoteMirror(context, id, { ...plan, joinUnit })
     },
     preview: async (context, id, plan) => {
+      if (plan.blocker) throw new UnacceptedLoss(plan.blocker)
       const result = await previewPromote(context, id, plan)
       await plan.guardGroups(id.mirrorTopic)
       return result

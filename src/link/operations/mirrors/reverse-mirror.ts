@@ -9,7 +9,7 @@ import { messageOf } from '../../../core/errors.ts'
 import type { Acceptance } from '../../../core/vocabulary/losses.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
-import { assertAccepted } from '../../api/unaccepted-loss.ts'
+import { assertAccepted, UnacceptedLoss } from '../../api/unaccepted-loss.ts'
 import type { SourceCluster } from '../../ports/index.ts'
 import { peerOf } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
@@ -54,7 +54,7 @@ export interface ReverseOptions extends Acceptance {
   readonly joinUnit: JoinUnit
   readonly guardGroups: GroupGuard
   /** Why no topic of the request may be reversed. */
-  readonly blocker: string | undefined
+  readonly blocker: Warning | undefined
 }
 
 interface Reversible {
@@ -69,7 +69,7 @@ export async function reverseMirror(
   { paused, phases, joinUnit, guardGroups, blocker, accept }: ReverseOptions,
 ): Promise<ActionResult> {
   const { record, result } = await phases.run(phase => assertReversible(context, id, { accept }).finally(phase.barrier))
-  if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
+  if (blocker) throw new UnacceptedLoss(blocker)
   await guardGroups(id.mirrorTopic)
   const togetherOf = await joinUnit()
   const { topicId } = record
@@ -93,7 +93,7 @@ export async function previewReverse(
   { guardGroups, blocker, accept }: Pick<ReverseOptions, 'guardGroups' | 'blocker' | 'accept'>,
 ): Promise<ActionResult> {
   const { record, result } = await assertReversible(context, id, { accept })
-  if (blocker) throw linkError('MIRROR_CANNOT_REVERSE', { topic: id.mirrorTopic, reason: blocker })
+  if (blocker) throw new UnacceptedLoss(blocker)
   await guardGroups(id.mirrorTopic)
   return await withRetentionAtRisk(context, record, result, { holds: reverseMayHold(context, record) })
 }
