@@ -48,7 +48,7 @@ before(async () => {
     'config.providers.env.param.allowlist.pattern': 'LINK_.*',
   }
   ;[source, node] = await opened.all<[LockstepNode, LockstepNode]>([
-    LockstepNode.start({ root, env }),
+    LockstepNode.start({ root, properties, env }),
     LockstepNode.start({ root, properties, env }),
   ])
   admin = new AdminClient({ url: node.rest.origin })
