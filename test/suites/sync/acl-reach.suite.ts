@@ -130,14 +130,15 @@ describe(`a primary in ${eastMode} mode, and a standby in ${westMode} mode`, { s
     diagnosed(async () => {
       const { east, west } = pair
       await east.grant(reading('app', ORDERS))
-      await awaitAcls(west, 'app', 1)
+      await eventually(async () => match(String(await west.acls('User:app')), /shop\.orders/), WAIT)
       await east.loseDisks()
       await create(east, ORDERS)
       await eventually(
         async () => match(await west.run('acl list --withheld'), /no\s+evidence\s+of\s+a\s+revocation/),
         WAIT,
       )
-      await eventually(async () => match((await west.attempt('status')).output, /has\s+lost\s+the\s+link's/), WAIT)
+      const link = await west.node.rest.call('GET', `/links/${west.link.name}?include_tasks=true`)
+      match(JSON.stringify(link), /The source has lost the link's topics/)
       await west.run(`mirror failover ${ORDERS} ${FORCED}`)
       strictEqual((await west.application.consume(ORDERS))[0]?.records.length, 3)
     }),
