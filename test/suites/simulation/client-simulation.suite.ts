@@ -61,20 +61,30 @@ testHistories('two sites switch back and forth, and lose no record that is not e
   ],
 })
 
-testHistories('a careless operator loses no record, and no group skips one', 'careless', {
-  kept: [
-    1, 3, 4, 7, 8, 10, 13, 16, 26, 36, 404351622, 404351632, 446978665, 601753398, 615144640, 804404491, 933410495,
-    977437328, 789874405, 800012586, 146527055, 139758710, 321463608,
-  ],
-  exercises: [
-    'moves',
-    'remedies',
-    'offers to accept a loss',
-    'records that only an export has',
-    'expired records',
-    'lostSites',
-    'emptyCoordinators',
-    'hiddenResources',
-    'lost disks',
-  ],
-})
+testHistories(
+  'a careless operator loses no record, no group skips one, and access follows the administrators',
+  'careless',
+  {
+    kept: [
+      1, 3, 4, 7, 8, 10, 13, 16, 26, 36, 404351622, 404351632, 446978665, 601753398, 615144640, 804404491, 933410495,
+      977437328, 789874405, 800012586, 146527055, 139758710, 321463608, 12, 47, 49, 80, 30464,
+    ],
+    exercises: [
+      'moves',
+      'remedies',
+      'offers to accept a loss',
+      'records that only an export has',
+      'expired records',
+      'lostSites',
+      'emptyCoordinators',
+      'hiddenResources',
+      'lost disks',
+      'revocations',
+      'DENY entries',
+      'green switches',
+      'green drills',
+      'retired topics',
+      'failovers from an empty primary',
+    ],
+  },
+)

@@ -96,6 +96,24 @@ export const COMMAND_LINES: readonly WeightedLine[] = [
   { weight: 1, line: 'POST /links/LINK/cutover', body: {} },
 ]
 
+/**
+ * What a standby is for, as run at the cluster that has no applications. Among all lines, a history would seldom get from
+ * a failover back to a planned switch.
+ */
+export const ROUTINES = {
+  withStandby: [
+    { weight: 3, line: 'failover --force', means: 'failover' },
+    { weight: 4, line: 'switchover --force --to CLUSTER' },
+    { weight: 1, line: 'mirror reverse-and-start --pattern=.* --force' },
+  ],
+  scheduled: [{ weight: 1, line: 'drill' }],
+  afterFailover: [
+    { weight: 1, line: 'failback --force --export-dir EXPORTS --export-history --standby CLUSTER', means: 'standby' },
+  ],
+} as const satisfies Record<string, readonly WeightedLine[]>
+
+export const FAILOVERS = COMMAND_LINES.filter(({ means }) => means === 'failover')
+
 /** The commands of the CLI's table that the operator never runs, by the reason. */
 export const UNDRAWN: Readonly<Record<string, readonly string[]>> = {
   '`apply` creates a deleted link again.': ['link create'],

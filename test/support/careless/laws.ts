@@ -1,4 +1,7 @@
-/** The oracle of the careless operator. It knows what applications have seen, and nothing of the nodes' state. */
+/**
+ * The careless operator's two laws about records. They know what applications have seen, and nothing of the nodes'
+ * state. The third law is in `access-law.ts`.
+ */
 import { counted } from '../../../src/cli/words.ts'
 
 export interface AcknowledgedRecord {
@@ -36,7 +39,7 @@ export interface TopicFacts {
   readonly readOnlyAt: readonly string[]
 }
 
-/** Returns its violations. A further law is a row of `LAWS`, and reads the facts that it needs. */
+/** Returns its violations. A further law about a topic is a row of `LAWS`, and reads the facts that it needs. */
 type Law = (facts: TopicFacts) => string[]
 
 const described = (records: readonly AcknowledgedRecord[], topic: string): string =>

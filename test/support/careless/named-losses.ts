@@ -1,10 +1,11 @@
 /** What "a request named that loss" means. Each loss applies only to the topics of that request, while it is carried out. */
+import type { AccessLoss } from './access-law.ts'
 import type { Meaning } from './commands.ts'
 
 export type NamedLoss =
   /**
-   * The applications do without what the new primary has never had: records, and the offsets of a group. Those records
-   * must still be on a cluster or in an export.
+   * The applications do without what the new primary has never had: records, the offsets of a group, and changes of
+   * ACLs. Those records must still be on a cluster or in an export.
    */
   | { readonly kind: 'stranded' }
   /** The request's cluster may lose the records that the other cluster lacks, and its groups' offsets. */
@@ -13,9 +14,11 @@ export type NamedLoss =
   | { readonly kind: 'last-copy' }
   /** These groups may resume anywhere. With `isLasting`, they may do so at every later move too. */
   | { readonly kind: 'offsets'; readonly groups: readonly string[]; readonly isLasting: boolean }
+  /** The new primary may do without the revocations, or the grants, that it has not received. */
+  | { readonly kind: AccessLoss }
 
 /** A code without a row excuses nothing, so a new code that permits a loss must state here which one. */
-const CODES: Readonly<Record<string, 'stranded' | 'last-copy' | 'listed groups' | 'all groups'>> = {
+const CODES: Readonly<Record<string, 'stranded' | 'last-copy' | AccessLoss | 'listed groups' | 'all groups'>> = {
   SOURCE_WRITES: 'stranded',
   PRIMARY_RESTORED: 'stranded',
   RECORDS_NOT_EXPORTED: 'last-copy',
@@ -23,6 +26,8 @@ const CODES: Readonly<Record<string, 'stranded' | 'last-copy' | 'listed groups' 
   GROUP_SKIPS_RECORDS: 'listed groups',
   GROUPS_UNKNOWN: 'all groups',
   GROUP_OFFSETS_DELETED: 'all groups',
+  ACCESS_REVOKED: 'revocations',
+  ACCESS_LOST: 'grants',
 }
 
 interface Request {

@@ -20,6 +20,7 @@ export interface Cluster {
 }
 
 export interface OperatorRequest {
+  readonly line: string
   readonly cluster: Cluster
   readonly topics: readonly string[]
   readonly losses: readonly NamedLoss[]
@@ -63,10 +64,9 @@ export class CarelessOperator {
     this.#habits = COMMAND_LINES.filter(() => random() < HABIT_SHARE)
   }
 
-  /** Resolves when the drawn command has ended, with its repetitions. An alarm makes the operator fail over. */
-  async act({ isAlarmed = false } = {}): Promise<void> {
-    const [{ clusters, topics }, random] = [this.#desk, this.#random]
-    const lines = isAlarmed ? COMMAND_LINES.filter(({ means }) => means === 'failover') : this.#habits
+  /** Resolves when the drawn command has ended, with its repetitions. */
+  async act(lines = this.#habits, clusters = this.#desk.clusters): Promise<void> {
+    const [{ topics }, random] = [this.#desk, this.#random]
     let left = random() * lines.reduce((sum, { weight }) => sum + weight, 0)
     const drawn = lines.find(({ weight }) => {
       left -= weight
@@ -112,7 +112,8 @@ export class CarelessOperator {
       const typed = [...words, body ?? [], ...accept.map(code => `--accept=${code}`)].flat()
       const losses = namedLosses({ means: command.means, group, accepted, groups: desk.groups })
       desk.note(`the operator runs at ${cluster.name}: ${typed.join(' ')}`)
-      const { code, text } = await desk.during({ cluster, topics: isOfAll ? desk.topics : [topic], losses }, () =>
+      const request = { line: command.line, cluster, topics: isOfAll ? desk.topics : [topic], losses }
+      const { code, text } = await desk.during(request, () =>
         body === undefined
           ? desk.run([...typed, '--context', cluster.context])
           : post(cluster, words[1] ?? '', { ...JSON.parse(body), ...(accept.length > 0 && { accept }) }),

@@ -94,6 +94,11 @@ export class SimulatedBroker {
     await this.node.close()
   }
 
+  /** Its next start has the same cluster id, and no data. */
+  loseDisks(): void {
+    this.#disk.fs = new MemoryFileSystem()
+  }
+
   closeConnections(): void {
     for (const close of this.#connections) close()
   }

@@ -1,5 +1,6 @@
 /** How the two clusters, the link and the applications of one careless history differ. East is the first primary. */
 import type { Random } from '../../../../../src/core/async/random.ts'
+import { seededRandom } from '../../../../../src/core/fakes/seeded-random.ts'
 import { Plan, type SiteName } from '../failback/plan.ts'
 import type { BrokerOptions } from '../simulated-broker.ts'
 
@@ -37,14 +38,59 @@ export type Trait = keyof typeof TRAITS
 
 export const SHORT_RETENTION_MS = 30_000
 
+/** With the share of the histories with administrators that have each. */
+const ADMINISTRATION_TRAITS = {
+  /** The link has `acl.sync.scope=SELECTION`, as from a plan. Otherwise it has the default. */
+  plannedScope: 0.7,
+  /** Lockstep may describe the topics that the link does not select. */
+  visibleOtherTopics: 0.5,
+  /** An application has another principal at each site, and a tool prunes the ACLs of the other site's. */
+  sitePrincipals: 0.3,
+  retiredTopic: 0.5,
+  emptyPrimary: 0.3,
+} as const
+
+type AdministrationTrait = keyof typeof ADMINISTRATION_TRAITS
+
+const ADMINISTERED_SHARE = 0.35
+/** With this offset, the kept seeds that have found a fault under the first two laws draw no administrators. */
+const ADMINISTRATION_STREAM = 43_707
+/** Administrators need clusters that deny access without an ACL. */
+const OPENINGS: readonly Trait[] = [
+  'eastWithoutAuthorizer',
+  'westWithoutAuthorizer',
+  'eastAllowsEveryone',
+  'westAllowsEveryone',
+]
+
+/** It has its own random numbers, so a change to the administrators leaves the histories without them as they are. */
+export class Administration {
+  readonly random: Random
+  readonly traits: readonly AdministrationTrait[]
+
+  constructor(random: Random) {
+    this.random = random
+    const names = Object.keys(ADMINISTRATION_TRAITS) as AdministrationTrait[]
+    this.traits = names.filter(name => random() < ADMINISTRATION_TRAITS[name])
+  }
+
+  is(trait: AdministrationTrait): boolean {
+    return this.traits.includes(trait)
+  }
+}
+
 export class CarelessPlan extends Plan {
   /** The `failback` simulator covers the handovers between nodes, and a second node would double the CPU time. */
   override readonly nodeCounts = [1]
+  readonly administration: Administration | undefined
   readonly #traits: ReadonlySet<Trait>
 
-  constructor(random: Random) {
+  constructor(random: Random, seed: number) {
     super(random)
-    this.#traits = new Set((Object.keys(TRAITS) as Trait[]).filter(name => random() < TRAITS[name]))
+    const own = seededRandom(seed + ADMINISTRATION_STREAM)
+    this.administration = own() < ADMINISTERED_SHARE ? new Administration(own) : undefined
+    const drawn = (Object.keys(TRAITS) as Trait[]).filter(name => random() < TRAITS[name])
+    this.#traits = new Set(drawn.filter(name => !this.administration || !OPENINGS.includes(name)))
   }
 
   is(trait: Trait): boolean {
@@ -73,8 +119,11 @@ export class CarelessPlan extends Plan {
       // Idle fetches would take much of a history's CPU time.
       'replica.fetch.wait.max.ms=2000',
       ...(site === 'west' && this.is('standbyFromLatest') ? ['mirror.start.offset.spec=latest'] : []),
+      ...(this.administration?.is('plannedScope') ? ['acl.sync.scope=SELECTION'] : []),
+      ...(this.administration?.is('sitePrincipals') ? ['acl.sync.site.principals=User:till-east,User:till-west'] : []),
     ]
-    const syncsAcls = this.has('aclSync') && !this.is('eastWithoutAuthorizer') && !this.is('westWithoutAuthorizer')
+    const hasAuthorizers = !this.is('eastWithoutAuthorizer') && !this.is('westWithoutAuthorizer')
+    const syncsAcls = this.administration !== undefined || (this.has('aclSync') && hasAuthorizers)
     return [
       ...configs.map(config => `--config=${config}`),
       `--groups=${this.is('partialGroups') ? 'shop-*' : '*'}`,
@@ -84,6 +133,7 @@ export class CarelessPlan extends Plan {
   }
 
   override toString(): string {
-    return `${super.toString()}; ${[...this.#traits].join(', ')}`
+    const ofAdministrators = this.administration ? ['administrators', ...this.administration.traits] : []
+    return `${super.toString()}; ${[...this.#traits, ...ofAdministrators].join(', ')}`
   }
 }

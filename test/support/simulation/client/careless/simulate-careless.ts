@@ -11,7 +11,9 @@ import { messageOf } from '../../../../../src/core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../../../src/core/uuid.ts'
 import { FindCoordinatorApi } from '../../../../../src/kafka/protocol/messages/10-find-coordinator.ts'
 import { allowEveryone, denyWrites, isWriteBlock, markerOf } from '../../../../../src/link/ports/write-block-acls.ts'
+import { FAILOVERS, ROUTINES } from '../../../careless/commands.ts'
 import { CarelessOperator, type Cluster, type Desk, FAILOVER_MS } from '../../../careless/operator.ts'
+import { pick } from '../../../scenarios/chance.ts'
 import type { Simulator } from '../../simulator.ts'
 import { type Outcome, runHistory } from '../chronicle.ts'
 import { aclOf, installPolicy, TOPIC_PREFIX } from '../destination-rules.ts'
@@ -20,10 +22,12 @@ import type { Copy } from '../failback/copy.ts'
 import { Faults } from '../failback/faults.ts'
 import { LINK } from '../failback/plan.ts'
 import { type Site, Sites } from '../failback/sites.ts'
+import { Administrators } from './administrators.ts'
 import type { GroupKind } from './group.ts'
 import { Outages } from './outages.ts'
 import { CarelessPlan } from './plan.ts'
 import { imitateReplicas } from './replicas.ts'
+import { RETIRED } from './staff.ts'
 import { Terminals, urlOf } from './terminals.ts'
 import { type Consent, Topic } from './topic.ts'
 
@@ -32,6 +36,8 @@ const COMMANDS_PER_HISTORY = 14
 const PATIENCE_MS = 8000
 const STEP_MS = 500
 const SLOW_PRODUCER_MS = 12_000
+/** Of the commands in a history with administrators. */
+const ROUTINE_SHARE = 0.75
 
 export async function simulateCareless(seed: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-careless-'))
@@ -40,7 +46,7 @@ export async function simulateCareless(seed: number): Promise<Outcome> {
     return await runHistory(
       seed,
       time => {
-        const sites = new Sites(seed, time, random => new CarelessPlan(random))
+        const sites = new Sites(seed, time, random => new CarelessPlan(random, seed))
         terminals = new Terminals(sites, time)
         return sites
       },
@@ -73,7 +79,9 @@ class History {
   readonly #terminals: Terminals
   readonly #outages: Outages
   readonly #faults: Faults
-  readonly #topics: readonly Topic[]
+  /** Those that still have applications. */
+  readonly #topics: Topic[]
+  readonly #administrators: Administrators | undefined
   readonly #applications: Applications
   readonly #clusters: ReadonlyMap<Site, Cluster>
   readonly #operator: CarelessOperator
@@ -90,8 +98,11 @@ class History {
     this.#faults = new Faults(sites)
     const groups = groupsOf(sites.plan)
     const exportDirectory = join(folder, 'stranded')
-    const world = { sites, outages: this.#outages, faults: this.#faults, terminals, groups, exportDirectory }
     const names = sites.pick([['orders'], ['orders', 'payments']]).map(name => TOPIC_PREFIX + name)
+    const { administration } = sites.plan
+    this.#administrators = administration && new Administrators(sites, administration, names)
+    const accessLaw = this.#administrators?.law
+    const world = { sites, outages: this.#outages, faults: this.#faults, terminals, groups, exportDirectory, accessLaw }
     this.#topics = names.map(name => new Topic(world, name))
     this.#applications = new Applications(sites, this.#topics)
     this.#clusters = new Map(sites.both.map(site => [site, clusterOf(site, folder)]))
@@ -113,6 +124,7 @@ class History {
       await this.#startClusters()
       await this.#startLink()
       await this.#actCarelessly()
+      if (this.#topics.length === 0) return
       await this.#makeWritable()
       await this.#loseDisks()
     } finally {
@@ -127,6 +139,7 @@ class History {
   async #startClusters(): Promise<void> {
     const sites = this.#sites
     for (const site of sites.both) await this.#observe(site)
+    await this.#administrators?.prepare()
     for (const site of sites.both) site.startNodes()
     await sites.until(() => (sites.both.every(site => site.isWhole) ? undefined : 'the nodes do not start'))
     // The policy would refuse the configs of the coordinators' topics, so these are created first.
@@ -194,13 +207,17 @@ class History {
     const sites = this.#sites
     this.#faults.left = sites.pick([0, 0, 1, 2])
     for (let count = 0; count < COMMANDS_PER_HISTORY; count++) {
+      await this.#administer()
+      if (this.#topics.length === 0) return
       const site = sites.pick([sites.pick(this.#topics).home.site, sites.pick(sites.both)])
       const isOutage = this.#outages.isOver && sites.random() < 0.15
       if (isOutage) await this.#await(this.#outages.draw(site))
       const isAlarmed = isOutage && !this.#outages.isOver && sites.random() < 0.6
-      const acting: Promise<void> = this.#operator.act({ isAlarmed }).finally(() => this.#running.delete(acting))
+      const isRoutine = !isAlarmed && (sites.plan.administration?.random() ?? 1) < ROUTINE_SHARE
+      const command = isRoutine ? this.#runRoutine() : this.#operator.act(isAlarmed ? FAILOVERS : undefined)
+      const acting: Promise<void> = command.finally(() => this.#running.delete(acting))
       this.#running.add(acting)
-      await this.#await(acting, PATIENCE_MS)
+      await this.#await(acting, isRoutine ? FAILOVER_MS : PATIENCE_MS)
       await this.#pass(sites.pick([0, 0, 1000, 4000]))
       if (sites.random() < 0.05) await this.#await(this.#interruptCommands())
     }
@@ -208,6 +225,69 @@ class History {
     this.#faults.left = 0
     await this.#await(this.#interruptCommands())
     await this.#awaitRecovery()
+  }
+
+  #runRoutine(): Promise<void> {
+    const [topic] = this.#topics as [Topic]
+    const other = topic.at(topic.home.site.peer)
+    const lines = ROUTINES[other.isWritable ? 'afterFailover' : 'withStandby']
+    return this.#operator.act(lines, [this.#clusters.get(other.site) as Cluster])
+  }
+
+  /** The site of all applications, unless they are split or moving. A change at any other site need not follow them. */
+  get #primary(): Site | undefined {
+    const site = this.#topics[0]?.home.site
+    // A cutover leaves its mirrors active while it waits.
+    const links = site?.peer.coordinator?.listLinks() ?? []
+    if (links.some(({ cutover }) => cutover && !['COMPLETED', 'ROLLED_BACK'].includes(cutover.state))) return undefined
+    return this.#topics.every(topic => topic.isSettled && topic.home.site === site) ? site : undefined
+  }
+
+  /** The administrators work between the operator's commands. */
+  async #administer(): Promise<void> {
+    const [sites, administrators, primary] = [this.#sites, this.#administrators, this.#primary]
+    const { administration } = sites.plan
+    if (!administration || !administrators || !primary || this.#running.size > 0) return
+    const { random } = administration
+    if (administration.is('emptyPrimary') && this.#outages.isOver && random() < 0.2)
+      return await this.#losePrimary(administrators, primary)
+    const retired = this.#topics.findIndex(({ name }) => name === RETIRED.topic)
+    const mayRetire = administration.is('retiredTopic') && !sites.plan.is(`${primary.name}DeletesNoTopic`)
+    // The ACLs of a deleted topic are most at risk while the other cluster has a writable copy.
+    const share = this.#topics[retired]?.at(primary.peer).isWritable ? 0.8 : 0.05
+    if (mayRetire && retired >= 0 && random() < share) {
+      await this.#stopApplications(retired, 1)
+      await administrators.retire(primary)
+    } else await administrators.act(primary)
+    await this.#pass(pick([0, 6000, 11_000], random))
+    // A later failover would excuse a change that has not arrived, but a green drill does not.
+    const standby = this.#clusters.get(primary.peer) as Cluster
+    if (random() < 0.6) await this.#await(this.#operator.act(ROUTINES.scheduled, [standby]))
+  }
+
+  /** Ends the history, of which only the third law still applies. The operator fails over once the link has reacted. */
+  async #losePrimary(administrators: Administrators, primary: Site): Promise<void> {
+    const standby = primary.peer
+    const copies = this.#topics.map(topic => topic.at(standby)).filter(({ topicId }) => topicId)
+    const names = this.#topics.map(({ name }) => name)
+    this.#faults.left = 0
+    await this.#stopApplications(0, names.length)
+    await administrators.loseCluster(primary, names)
+    await this.#pass(30_000)
+    const { context } = this.#clusters.get(standby) as Cluster
+    const failover = this.#terminals.run(['failover', '--force', '--context', context])
+    await this.#await(failover)
+    const { code, text } = await failover
+    this.#sites.note(`a failover at ${standby.name} ends with ${code}: ${text.replaceAll(/\s+/g, ' ').slice(-500)}`)
+    if (code !== 0) return
+    this.#sites.count('failovers from an empty primary')
+    for (const { name } of copies) administrators.law.move(name, standby.name, ['revocations', 'grants'])
+    await this.#pass(11_000)
+  }
+
+  async #stopApplications(index: number, count: number): Promise<void> {
+    await this.#applications.endTransactions()
+    this.#topics.splice(index, count)
   }
 
   async #awaitRecovery(): Promise<void> {
@@ -272,11 +352,14 @@ class History {
     return isDone()
   }
 
-  readonly #during: Desk['during'] = async ({ cluster, topics, losses }, send) => {
+  readonly #during: Desk['during'] = async ({ line, cluster, topics, losses }, send) => {
     const sites = this.#sites
     const consent: Consent = { site: sites[cluster.name as Site['name']], losses, endedMs: undefined }
     for (const topic of this.#topics) if (topics.includes(topic.name)) topic.consents.add(consent)
+    const primary = this.#primary
     const result = await send()
+    const isGreenDrill = line === 'drill' && result.code === 0 && losses.length === 0
+    if (isGreenDrill && primary && primary === this.#primary) this.#administrators?.judgeDrill(primary.peer)
     consent.endedMs = sites.elapsedMs
     sites.count(result.code === 0 ? 'successful requests' : 'failed requests')
     if (/only\s+kafka-acls\s+can\s+remove/.test(result.text)) this.#leftBlocked.add(consent.site.peer)
@@ -309,6 +392,7 @@ class History {
         await sites.turns.run(() => topic.advance())
         this.#produce(topic)
       }
+      this.#administrators?.judge()
     }
     return isDone()
   }

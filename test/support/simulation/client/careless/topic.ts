@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import type { Uuid } from '../../../../../src/core/uuid.ts'
 import { decidesGroup } from '../../../../../src/link/config/group-selection.ts'
 import { LinkConfigs } from '../../../../../src/link/config/link-configs.ts'
+import type { AccessLaw, AccessLoss } from '../../../careless/access-law.ts'
 import { exportedRecords } from '../../../careless/exports.ts'
 import { violationsOf, Waivers } from '../../../careless/laws.ts'
 import type { NamedLoss } from '../../../careless/named-losses.ts'
@@ -28,6 +29,7 @@ export interface Surroundings {
   readonly terminals: Pick<Terminals, 'hasAbandonedRequest'>
   readonly groups: readonly GroupKind[]
   readonly exportDirectory: string
+  readonly accessLaw: Pick<AccessLaw, 'move'> | undefined
 }
 
 /** The losses that one request has named. They apply until the nodes have carried the request out. */
@@ -38,6 +40,7 @@ export interface Consent {
   endedMs: number | undefined
 }
 
+const ACCESS_LOSSES: readonly AccessLoss[] = ['revocations', 'grants']
 const BROKERS_DEFAULT_MS = 7 * DAY_MS
 const CONVERTING: readonly string[] = ['PENDING_MIRROR', 'PENDING_SETUP_FOR_RESTORE', 'PENDING_RESTORE']
 const timeOf = (text: string): number => Number(/ at (\d+) /.exec(text)?.[1])
@@ -68,7 +71,7 @@ export class Topic {
   /** The copies that were last seen to become a mirror. A failover only frees them, and no sync could help a group. */
   readonly #converting = new Set<Copy>()
   /** The copy that has taken over, and when the applications will have been restarted there. */
-  #move: { readonly to: Copy; readonly atMs: number } | undefined
+  #move: { readonly to: Copy; readonly atMs: number; readonly isTakeover: boolean } | undefined
   /** From a takeover that may strand records until one copy follows the other again. */
   #mayDiverge = false
   /** True if the last move was one that may strand records. */
@@ -88,6 +91,15 @@ export class Topic {
 
   get isMoving(): boolean {
     return this.#move !== undefined
+  }
+
+  /** True if the applications work, and no request is about to move them. A lost former primary carries out none. */
+  get isSettled(): boolean {
+    const { outages, terminals } = this.#world
+    if (this.isMoving || terminals.hasAbandonedRequest || outages.isLost(this.home.site)) return false
+    const isQuiet = (copy: Copy): boolean =>
+      outages.isLost(copy.site) ? !this.#mirrors.has(copy) : !this.#isChanging(copy)
+    return this.isUsable(this.home) && this.copies.every(isQuiet)
   }
 
   at(site: Site): Copy {
@@ -198,14 +210,15 @@ export class Topic {
         sites.note(`${copy} has taken over`)
         sites.count('takeovers')
         if (this.#named('stranded').length > 0) this.#mayDiverge = true
-        this.#move = { to: copy, atMs: sites.elapsedMs + sites.pick([0, 2000, 5000]) }
+        this.#move = { to: copy, atMs: sites.elapsedMs + sites.pick([0, 2000, 5000]), isTakeover: true }
       }
     }
     const other = this.at(this.home.site.peer)
     const isGivenUp = !this.home.topicId || this.#mirrors.has(this.home)
-    if (!this.#move && isGivenUp && this.isUsable(other)) this.#move = { to: other, atMs: sites.elapsedMs }
+    if (!this.#move && isGivenUp && this.isUsable(other))
+      this.#move = { to: other, atMs: sites.elapsedMs, isTakeover: false }
     if (!this.#move || sites.elapsedMs < this.#move.atMs) return
-    const { to } = this.#move
+    const { to, isTakeover } = this.#move
     this.#move = undefined
     if (to === this.home || !this.isUsable(to)) return
     sites.note(`the applications move to ${to}`)
@@ -215,6 +228,10 @@ export class Topic {
     for (const group of this.#groups) if (!group.kind.isResident) group.polledMs = Number.NEGATIVE_INFINITY
     this.#mayDiverge ||= this.#named('stranded').length > 0
     this.#hasFailedOver = this.#mayDiverge
+    const isPlanned = isTakeover && !this.#hasFailedOver
+    const losses = ACCESS_LOSSES.filter(kind => !isPlanned || this.#named(kind).length > 0)
+    this.#world.accessLaw?.move(this.name, to.site.name, losses)
+    if (this.#world.accessLaw && losses.length === 0) sites.count('green switches')
     const everHeld = this.#everHeld.get(to.topicId)
     for (const text of this.#mayDiverge ? this.written.keys() : [])
       if (!everHeld?.has(text)) this.#waivers.unread.add(text)
