@@ -123,6 +123,7 @@ export const UNDRAWN: Readonly<Record<string, readonly string[]>> = {
     'node drain',
     'node unregister',
   ],
+  'It grants access on purpose, and only the administrators decide that.': ['acl restore'],
   'It needs a lost key file.': ['link reset-secret-key'],
   'They only read, until they are interrupted.': ['top', 'events'],
   'They send no request.': [
