@@ -19,6 +19,9 @@ test('no grant is suggested for another error, or for the way back, whose messag
 })
 
 test('a refused password leads to the client file, and an outage to the failover', () => {
-  match(remedyOf('LINK_FAILED', { link_error: 'AUTHENTICATION_ERROR' } as never) ?? '', /password into .* client file/)
+  match(
+    remedyOf('LINK_FAILED', { link_error: 'AUTHENTICATION_ERROR' } as never) ?? '',
+    /put the current one into .* client file/,
+  )
   match(remedyOf('SOURCE_UNAVAILABLE', {} as never) ?? '', /run: lockstep failover$/)
 })
