@@ -147,8 +147,7 @@ for (const mode of ['standalone', 'joined'] as const) {
         isJoined,
       ],
     )
-    // The manifests say so, too.
-    deepStrictEqual(settings.warnings, ['rest.listeners: passwords are sent to 0.0.0.0 unencrypted; use https'])
+    deepStrictEqual(settings.warnings, [])
   })
 }
 

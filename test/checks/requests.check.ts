@@ -27,6 +27,7 @@ const ALLOWED: Record<string, Record<string, string>> = {
     [`${JOINED}/joined-security-commands.ts`]: 'CreateAcls DeleteAcls AlterUserScramCredentials',
     [`${JOINED}/joining-check.ts`]: 'DescribeCluster',
     [`${JOINED}/node-id.ts`]: 'DescribeQuorum',
+    'src/node/joined/authorizer-check.ts': 'DescribeAcls',
     'src/node/joined/check-own-topics.ts': 'CreateTopics',
   },
   "proxies a client's request unchanged": { 'src/node/joined/broker-defaults.ts': 'DescribeConfigs' },

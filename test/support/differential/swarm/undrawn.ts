@@ -53,7 +53,7 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
     [/^(max\.)?connections?\./, 3],
     'bootstrap.servers',
   ],
-  'They copy ACLs or schemas, and no records.': [[/^(acl|schema)\./, 45]],
+  'They copy ACLs or schemas, and no records.': [[/^(acl|schema)\./, 46]],
   'It changes only the readiness report.': ['cutover.allow.lockout'],
   'They time a request, a retry or a periodic task.': [
     [
