@@ -12,12 +12,11 @@ import { linkFacts, ownMirror, topicFacts } from '../../remote/topics/topic-fact
 import { healthyLink } from '../../state/link-health.ts'
 import { planMirror, previewMirror } from '../mirrors/plan-mirror.ts'
 import { type PlannedLinkContext, type PlannedLinkSource, withPlannedLink } from './planned-link.ts'
+import { SELECTION_KEYS } from './selection-warnings.ts'
 
 /** A preview holds samples of the topic in memory. */
 const CONCURRENT_PREVIEWS = 64
 const LISTING_MS = { existing: 3000, new: 30_000 }
-
-import { SELECTION_KEYS } from './selection-warnings.ts'
 
 interface Subject {
   readonly name: string

@@ -13,7 +13,7 @@ export interface KeptAclRecord {
   readonly linkId: Uuid
   readonly acl: AclBinding
   readonly timeMs: number
-  /** The source has lost it together with its topics. The link has not deleted it, and never does. */
+  /** The source has lost it together with its topics. The link deletes it only if those topics return. */
   readonly isLost: boolean
 }
 

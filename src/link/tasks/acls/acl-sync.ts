@@ -24,7 +24,7 @@ import { type AclFacts, type AclVerdict, AclVerdicts, type WithheldChanges } fro
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
 import { forgetCommon, forgetKept, portions, recordCommon, recordKept } from './known-acls.ts'
 import { linkScope, peerNodesOf } from './link-scope.ts'
-import { hasLostTopics } from './lost-source.ts'
+import { hasLostTopics, refutedLosses } from './lost-source.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -82,6 +82,7 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const mirrors = parts.desired.mirrorsOf(parts.linkId).filter(hasRemotePrimary)
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
+  await forgetKept(parts, await refutedLosses(parts, mirrors, parts.desired.keptAcls(parts.linkId)))
   const fenceAtSource = await parts.fencesAtSource(there.acls)
   const cutover = parts.desired.link(parts.linkId)?.cutover
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]

@@ -4,15 +4,21 @@
  */
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
-import type { SourceCluster } from '../../ports/index.ts'
+import type { AclBinding, SourceCluster } from '../../ports/index.ts'
+import type { KeptAclRecord } from '../../state/records/kept-acl-record.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+
+interface Reader {
+  readonly source: Pick<SourceCluster, 'describeTopics'>
+  readonly signal: AbortSignal
+}
 
 /**
  * True if the source shows none of the mirrors' topics. Call it after the ACLs are read. `earlier` are the source topic
  * ids of the previous round: a topic that was mirrored since then may have been created after the loss.
  */
 export async function hasLostTopics(
-  { source, signal }: { readonly source: Pick<SourceCluster, 'describeTopics'>; readonly signal: AbortSignal },
+  { source, signal }: Reader,
   mirrors: readonly MirrorRecord[],
   earlier: ReadonlySet<Uuid>,
 ): Promise<boolean> {
@@ -25,5 +31,24 @@ export async function hasLostTopics(
     const id = ids.get(sourceTopic)
     // Without topic ids, only the failure of its mirror shows that a topic was recreated.
     return id !== undefined && isSameTopicId(id, sourceTopicId) && (id !== ZERO_UUID || state !== 'FAILED')
+  })
+}
+
+/**
+ * The ACLs that only seemed lost, because the source hid its topics for a while. Every topic that was mirrored at that
+ * time must have its id again, because a single one may have been created after a real loss.
+ */
+export async function refutedLosses(
+  { source, signal }: Reader,
+  mirrors: readonly MirrorRecord[],
+  kept: readonly KeptAclRecord[],
+): Promise<AclBinding[]> {
+  const lost = kept.filter(({ isLost }) => isLost)
+  if (lost.length === 0 || mirrors.length === 0) return []
+  const ids = new Set((await source.describeTopics('all', signal)).map(({ topicId }) => topicId))
+  return [...Map.groupBy(lost, ({ timeMs }) => timeMs)].flatMap(([timeMs, records]) => {
+    const witnesses = mirrors.filter(({ convertedMs, createdTimeMs }) => (convertedMs ?? createdTimeMs) <= timeMs)
+    const isIntact = witnesses.every(({ sourceTopicId }) => sourceTopicId !== ZERO_UUID && ids.has(sourceTopicId))
+    return witnesses.length > 0 && isIntact ? records.map(({ acl }) => acl) : []
   })
 }
