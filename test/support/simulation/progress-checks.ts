@@ -33,8 +33,15 @@ export class ProgressWatch {
     const logs = [...fixture.source.topics.values()].flatMap(({ partitions }) => partitions)
     this.#snapshots.push({
       ends: new Map(logs.map(log => [log, { offset: log.logEndOffset, histories: log.histories.length }])),
-      mirrors: new Set(mirrors.map(({ topicId }) => topicId)),
+      mirrors: new Set(mirrors.filter(mirror => this.#isCreated(mirror)).map(({ topicId }) => topicId)),
     })
+  }
+
+  /** A mirror's record is durable before its coordinator has replayed it. Until then, no operator can rely on it. */
+  #isCreated({ mirrorTopic, topicId }: MirrorRecord): boolean {
+    const { engine, process } = this.#fixture
+    if (!engine.ready || process.killed || this.#snapshots.at(-1)?.mirrors.has(topicId)) return true
+    return engine.listMirrors({ link: undefined, status: undefined }).some(view => view.mirrorTopicName === mirrorTopic)
   }
 
   /** For each partition, the last snapshot before the source had the mirror's last record. */

@@ -268,8 +268,13 @@ export class SimulatedCluster extends FakeCluster {
     // The log may move between the look at it and the write; the next round follows.
     const seen = (this.#seen.get(groupId) ?? []).map(read => read.bounds)
     const bounds = [...[this.#bounds(), ...seen].map(all => all?.get(place)), ...(this.#opened.get(place) ?? [])]
+    // A new mirror's log moves up to its start offset with the first fetch.
+    const isAtStart = [...durable.mirrorsOfTopic(topic.topicId)].some(
+      ({ startOffsets }) =>
+        written.offset === startOffsets[written.partition] && bounds[0] !== undefined && written.offset > bounds[0].to,
+    )
     demand(
-      bounds.some(log => log && written.offset >= log.from && written.offset <= log.to),
+      isAtStart || bounds.some(log => log && written.offset >= log.from && written.offset <= log.to),
       () => `${what()} is written, the mirror has ${bounds[0]?.from} to ${bounds[0]?.to}`,
     )
     const isRecorded = own.some(({ offset }) => offset === written.offset)
