@@ -2,6 +2,7 @@
 // that nobody sees.
 import { doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { readdir, readFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { CreateDelegationTokenApi } from '../../../src/kafka/protocol/messages/38-create-delegation-token.ts'
@@ -70,7 +71,7 @@ before(async () => {
       listeners: { ...ports, TOKENS: tokenPort },
       jvmArguments: [...jvmArguments, quiet],
     }),
-    LockstepNode.start({ env }),
+    LockstepNode.start({ env, properties: { 'config.providers.env.param.allowlist.pattern': 'LINK_PASSWORD' } }),
   ])
   await addScramUser(java, kafka.bootstrap, ADMIN)
   // Once a broker knows of this, what came before it is in force.
@@ -177,7 +178,7 @@ test('what keeps a link out is told by its name, and without secrets', { skip },
   const { certificateFile: _, keyFile: __, ...anonymous } = mutual
   await reportOf(/TLS_ERROR/, 'MUTUAL', configsOf(anonymous))
   await reportOf(/40002.*sasl.jaas.config/, 'SECURE', { ...configsOf(scram), 'sasl.jaas.config': 'wrong-s3cret' })
-  const missing = { ...configsOf(scram), 'sasl.jaas.config': reference('file:/nowhere:password') }
+  const missing = { ...configsOf(scram), 'sasl.jaas.config': reference(`file:${tmpdir()}/nowhere:password`) }
   await reportOf(/AUTHENTICATION_ERROR.*ENOENT/, 'SECURE', missing)
 })
 

@@ -47,6 +47,8 @@ export const linkAclList = listOf(
   item('KafkaLinkAclData', { principal: filled, operation: filled }),
 )
 
+export const restoredAcls = fields({ data: many(fields({ principal: filled, operation: filled })) })
+
 export const linkSubjectList = listOf(
   'KafkaLinkSubjectDataList',
   item('KafkaLinkSubjectData', { subject: filled, state: filled }),

@@ -17,12 +17,16 @@ const ROUNDS = 4
 const CHANGES = 14
 const SIZE = 'max.message.bytes'
 
+const isWildcard = (acl: string): boolean => acl.endsWith(' *')
+/** The link narrows the copy of a wildcard to its selection. */
+const formsOf = (acl: string): string[] => (isWildcard(acl) ? [acl, acl.replace(/\*$/, 'shop.*')] : [acl])
+
 export class Administration {
   readonly counts = { switches: 0, disasters: 0, revocations: 0 }
   readonly #run: PeersRun
   #primary: SimulatedPeer
-  /** Every ACL that has been created. */
-  readonly #acls: string[] = []
+  /** Every ACL that has been created, and where. */
+  readonly #acls = new Map<string, SimulatedPeer>()
   /** The ACLs that both clusters had when they were last compared. */
   #common: readonly string[] = []
   #serial = 0
@@ -65,7 +69,8 @@ export class Administration {
       ({ name, logs, configs }) => `${name} ${logs.length} ${configs.get(SIZE) ?? 1000000}`,
     )
     const offset = side.cluster.groups.get('billing')?.offsets.get(`${FIRST_TOPIC}/0`)?.offset
-    return { acls: this.#acls.filter(acl => hasAcl(side, acl)), topics: topics.sort(), offset }
+    const acls = [...this.#acls.keys()].filter(acl => formsOf(acl).some(form => hasAcl(side, form)))
+    return { acls, topics: topics.sort(), offset }
   }
 
   #pass(ms: number): Promise<void> {
@@ -100,13 +105,13 @@ export class Administration {
           `ALLOW user${serial} READ TOPIC ${fixture.pick([topic.name, 'shop.*', '*'])}`,
           `DENY other${serial} READ TOPIC ${topic.name}`,
         ]
-        this.#acls.push(...acls)
+        for (const acl of acls) this.#acls.set(acl, side)
         createAcls(side.cluster, ...acls)
       },
       revokes: () => {
         const revoked = this.#stateOf(side).acls.filter(() => fixture.random() < 0.4)
         if (isPrimary) this.counts.revocations += revoked.length
-        deleteAcls(side.cluster, ...revoked)
+        deleteAcls(side.cluster, ...revoked.flatMap(formsOf))
       },
       'creates a topic': () => cluster.addTopic(`shop.${isPrimary ? '' : 'stray'}${serial}`, 1 + fixture.below(2)),
       'grows a topic': () => isPrimary && cluster.growTopic(topic.topicId, topic.logs.length + 1),
@@ -133,12 +138,16 @@ export class Administration {
     }
     const wanted = this.#stateOf(this.#primary)
     const surplus = this.#stateOf(this.#standby).acls.filter(acl => !wanted.acls.includes(acl))
+    for (const [acl, origin] of this.#acls)
+      ok(!isWildcard(acl) || !hasAcl(this.#run.fixture.other(origin).cluster, acl), `the link has copied ${acl}`)
+    // An administrator's wildcard also applies outside the link, so only an administrator may delete it.
+    const isOwnWildcard = (acl: string): boolean => isWildcard(acl) && hasAcl(standby, acl)
     deepEqual(
-      surplus.filter(acl => this.#common.includes(acl)),
+      surplus.filter(acl => this.#common.includes(acl) && !isOwnWildcard(acl)),
       [],
       'the standby has kept a revoked ACL',
     )
-    deleteAcls(standby, ...surplus)
+    deleteAcls(standby, ...surplus.flatMap(formsOf))
     for (const { name } of [...standby.cluster.topics.values()])
       if (name.includes('stray')) standby.cluster.deleteTopic(name)
     deepEqual(this.#stateOf(this.#standby), wanted)
