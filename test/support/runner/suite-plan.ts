@@ -103,6 +103,7 @@ export const EVERY_COMMIT: readonly string[] = [
   'storage/log-kafka',
   'storage/metadata-java',
   'storage/metadata-snapshots',
+  'sync/acl-reach',
   'sync/acl-stopped-mirrors',
   'sync/acl-sync',
   'sync/auto-create',
