@@ -49,6 +49,7 @@ const allow = (resource: 'CLUSTER' | 'TOPIC', ...operations: number[]): Promise<
 async function check(): Promise<string> {
   const file = {
     ...joiningProperties(cluster, 1009),
+    ...properties,
     'cluster.id': cluster.clusterId,
     listeners: 'PLAINTEXT://127.0.0.1:1',
     'log.dirs': join(tmpdir(), 'lockstep-never-made'),
