@@ -5,6 +5,7 @@
  */
 
 import { type ControllerRequests, REPEATABLE } from '../../broker/controller/joined/controller-requests.ts'
+import { ANY } from '../../broker/metadata/acl.ts'
 import { AclResource } from '../../broker/metadata/authorizer.ts'
 import type { MetadataImage } from '../../broker/metadata/metadata-image.ts'
 import { isRefusal } from '../../broker/metadata/missing-permission.ts'
@@ -21,8 +22,6 @@ type Properties = ReadonlyMap<string, string>
 
 export const AUTHORIZER = 'authorizer.class.name'
 const ALLOW_EVERYONE = 'allow.everyone.if.no.acl.found'
-/** The value of an ACL filter's field that matches every ACL. */
-const ANY = 1
 
 const withoutAuthorizer = (evidence: string): string =>
   `${evidence}, but this node has no authorizer, so every client could read and change its topics. ` +

@@ -13,6 +13,7 @@ import {
   CreateAclsBody,
   DeleteAclsQuery,
   DeletedAcls,
+  entryOf,
 } from '../schemas/acls.ts'
 import { ClusterParams, listOf } from '../schemas/envelope.ts'
 
@@ -70,16 +71,6 @@ export function clusterAclRoutes(app: RestApp, context: RestContext): void {
 const noBody = () => ''
 
 type Fields = Readonly<AclEntry>
-
-const entryOf = (fields: Fields): AclView => ({
-  resourceType: fields.resource_type,
-  resourceName: fields.resource_name,
-  patternType: fields.pattern_type,
-  principal: fields.principal,
-  host: fields.host,
-  operation: fields.operation,
-  permission: fields.permission,
-})
 
 const filterOf = (fields: { readonly [K in keyof Fields]?: string }): AclViewFilter => ({
   resourceType: fields.resource_type,

@@ -3,7 +3,7 @@ import { aclCommand } from '../../core/acl-command.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
-import { aclFields, CreateAclsBody, LinkAclDataList, RestoredAcls } from '../schemas/acls.ts'
+import { aclFields, CreateAclsBody, entryOf, LinkAclDataList, RestoredAcls } from '../schemas/acls.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
 
 const operation = operationsOf('links')
@@ -51,16 +51,7 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
     }),
     async request => {
       admitWhenReady(context, request, [alterCluster])
-      const chosen = request.body.data.map(row => ({
-        resourceType: row.resource_type,
-        resourceName: row.resource_name,
-        patternType: row.pattern_type,
-        principal: row.principal,
-        host: row.host,
-        operation: row.operation,
-        permission: row.permission,
-      }))
-      const restored = await context.engine.restoreAcls(request.params.link_name, chosen)
+      const restored = await context.engine.restoreAcls(request.params.link_name, request.body.data.map(entryOf))
       return { data: restored.map(aclFields) } satisfies RestoredAcls
     },
   )

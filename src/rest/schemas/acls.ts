@@ -25,6 +25,16 @@ export const aclFields = (acl: AclView): AclEntry => ({
   permission: acl.permission,
 })
 
+export const entryOf = (fields: Readonly<AclEntry>): AclView => ({
+  resourceType: fields.resource_type,
+  resourceName: fields.resource_name,
+  patternType: fields.pattern_type,
+  principal: fields.principal,
+  host: fields.host,
+  operation: fields.operation,
+  permission: fields.permission,
+})
+
 export const LinkAclData = item('KafkaLinkAclData', {
   link_name: Type.String(),
   ...entry,

@@ -1,6 +1,7 @@
 /** AclSync: reads the ACLs of both clusters, and makes the changes that the rules in `acl-rules.ts` ask for. */
 
 import { isCidr } from '../../../core/cidr.ts'
+import { counted } from '../../../core/counted.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
@@ -378,7 +379,7 @@ function lostErrors({ sides }: AclSyncParts, changes: readonly AclVerdict[]): Ta
   const { length } = changes.filter(({ rule }) => rule === 'lostBySource')
   if (length === 0 || sides().ofLink === 'local') return []
   const message =
-    `The source has lost the link's topics, and ${length} ${length === 1 ? 'ACL' : 'ACLs'} with them. This cluster keeps its ACLs for a failover. ` +
+    `The source has lost the link's topics, and ${counted(length, 'ACL')} with them. This cluster keeps its ACLs for a failover. ` +
     'Create them at the source again, or delete the revoked ones here: lockstep acl list --withheld prints the commands.'
   return [{ code: refusalCode, message }]
 }

@@ -1,6 +1,7 @@
 /** Decides whether creating or deleting an ACL on this cluster would reduce a client's access to a stopped mirror. */
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
+import { isWildcard } from './acl-patterns.ts'
 import { withoutFenceAcls } from './fence-acls.ts'
 import type { StoppedMirror } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder } from './withheld-acls.ts'
@@ -15,7 +16,6 @@ const CLUSTER_OPERATIONS: readonly string[] = ['ALL', 'IDEMPOTENT_WRITE', 'CLUST
 
 const typeOf = (acl: AclBinding): string => aclResourceTypes[acl.resourceType] ?? ''
 const isPrefixed = (acl: AclBinding): boolean => aclPatternTypes[acl.patternType] === 'PREFIXED'
-const isWildcard = (acl: AclBinding): boolean => !isPrefixed(acl) && acl.resourceName === '*'
 const allowsEverything = (acl: AclBinding): boolean =>
   !isDeny(acl) && acl.principal === EVERYONE && acl.host === '*' && aclOperations[acl.operation] === 'ALL'
 
