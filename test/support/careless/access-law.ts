@@ -112,10 +112,9 @@ export class AccessLaw {
     this.#lost = this.#named(cluster)
   }
 
-  /** The topic's applications have moved. A switch without `losses` is green, and must bring every change along. */
-  move(topic: string, to: string, losses: readonly AccessLoss[]): void {
+  /** That cluster has taken over with these losses. Its ACLs can be copied back before the applications have moved. */
+  takeOver(to: string, losses: readonly AccessLoss[]): void {
     const cluster = this.#named(to)
-    this.#homes.set(topic, cluster)
     for (const user of cluster.behind.keys()) {
       const own = this.#shared().filter(permission => permission.user === user)
       const isExcused =
@@ -123,6 +122,13 @@ export class AccessLaw {
         (losses.includes('grants') && own.some(each => this.#misses(cluster, each)))
       if (isExcused) this.#waived.add(user)
     }
+  }
+
+  /** The topic's applications have moved. A switch without `losses` is green, and must bring every change along. */
+  move(topic: string, to: string, losses: readonly AccessLoss[]): void {
+    const cluster = this.#named(to)
+    this.#homes.set(topic, cluster)
+    this.takeOver(to, losses)
     const hasAll = this.#homes.values().every(home => home === cluster)
     for (const permission of cluster.lingering)
       if (hasAll || permission.name === topic) cluster.lingering.delete(permission)

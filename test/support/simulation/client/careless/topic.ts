@@ -29,7 +29,7 @@ export interface Surroundings {
   readonly terminals: Pick<Terminals, 'hasAbandonedRequest'>
   readonly groups: readonly GroupKind[]
   readonly exportDirectory: string
-  readonly accessLaw: Pick<AccessLaw, 'move'> | undefined
+  readonly accessLaw: Pick<AccessLaw, 'move' | 'takeOver'> | undefined
 }
 
 /** The losses that one request has named. They apply until the nodes have carried the request out. */
@@ -210,6 +210,8 @@ export class Topic {
         sites.note(`${copy} has taken over`)
         sites.count('takeovers')
         if (this.#named('stranded').length > 0) this.#mayDiverge = true
+        const accepted = ACCESS_LOSSES.filter(kind => this.#named(kind).length > 0)
+        this.#world.accessLaw?.takeOver(copy.site.name, accepted)
         this.#move = { to: copy, atMs: sites.elapsedMs + sites.pick([0, 2000, 5000]), isTakeover: true }
       }
     }
