@@ -95,8 +95,15 @@ export class BrokerReads {
     })
   }
 
-  /** ListOffsets for a timestamp, or for one of Kafka's special timestamps. */
-  find(replica: TailedReplica, timestamp: bigint, brokers?: readonly number[]): Promise<FoundRecord> {
+  /**
+   * ListOffsets for a timestamp, or for one of Kafka's special timestamps. With `needsStart`, a broker whose log begins
+   * above the replica's is skipped.
+   */
+  find(
+    replica: TailedReplica,
+    timestamp: bigint,
+    { brokers, needsStart }: { readonly brokers?: readonly number[]; readonly needsStart?: boolean } = {},
+  ): Promise<FoundRecord> {
     const lookup = { topic: replica.topic, partition: replica.index, replicaId: DEBUGGING_REPLICA }
     return this.#atAny(replica, brokers, async (broker, signal) => {
       const list = (timestamp: bigint) => this.#options.client.findRecord(broker, { ...lookup, timestamp }, signal)
@@ -105,7 +112,11 @@ export class BrokerReads {
       const fetchedEnd = replica.followerEnd?.(broker) ?? -1
       const end = fetchedEnd >= 0 ? fetchedEnd : (await list(LATEST)).offset
       if (end < replica.log.tail.startOffset) throw new Withheld(`its log ends at offset ${end}`)
-      return await list(timestamp)
+      const found = await list(timestamp)
+      const start = needsStart && found.offset > replica.log.logStartOffset ? (await list(EARLIEST)).offset : 0
+      if (start <= replica.log.logStartOffset) return found
+      this.outOfRange.add(replica)
+      throw new Withheld(`its log starts at offset ${start}`)
     })
   }
 

@@ -11,6 +11,7 @@ import { ReplicaCluster } from '../fakes/replica-cluster.ts'
 import { BROKERS, dated, LIMIT, Mirror } from '../fakes/tailed-mirror.ts'
 import { MirrorWriter } from '../mirror-writer.ts'
 import { Partition } from '../partition.ts'
+import { expiredEnd } from './tail-retention.ts'
 
 const PRODUCER = { producerId: 7n, producerEpoch: 0 }
 
@@ -97,6 +98,15 @@ test('a new leader does not take the open transactions of a broker that is behin
     [51],
   )
   await cluster.close()
+})
+
+// Broker 1 alone has learned of an earlier leader's deletion by size. Its search passes over the deleted records.
+test('retention does not take the records that one broker has deleted for expired', async () => {
+  const mirror = await Mirror.start()
+  await overflow(mirror)
+  await mirror.replica(1).log.raiseLogStartOffset(10)
+  strictEqual(await expiredEnd(mirror.leader, { retentionMs: 97, retentionBytes: -1 }, 100), 3)
+  await mirror.cluster.close()
 })
 
 test('a read below the tail lists the aborted transactions', async () => {

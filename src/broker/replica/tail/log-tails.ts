@@ -219,7 +219,8 @@ export class LogTails {
    */
   async #followBrokersStart(replica: LedReplica): Promise<void> {
     const { leaderEpoch } = replica.assignment
-    const startOf = async (id: number): Promise<number> => (await this.brokers.find(replica, EARLIEST, [id])).offset
+    const startOf = async (id: number): Promise<number> =>
+      (await this.brokers.find(replica, EARLIEST, { brokers: [id] })).offset
     const brokerStarts = await Promise.all(this.brokers.brokersOf(replica).map(startOf))
     await replica.writes.run(async () => {
       if (replica.unavailable || replica.assignment.leaderEpoch !== leaderEpoch) return

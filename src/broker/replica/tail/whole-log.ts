@@ -79,7 +79,10 @@ export class WholeLog implements LogReads {
     const { log, highWatermark } = this.#replica
     // A tail is not compacted, so it can have an unexpired record that a broker's search passes.
     const local = await log.offsetForTimestamp(cutoff)
-    return await expiredBelow(this.#below(Math.min(highWatermark, local?.offset ?? Infinity)), cutoff)
+    // A broker can have learned a higher log start offset from an earlier leader. The records that its search passes
+    // over would look expired.
+    const list = (timestamp: bigint) => this.#brokers.find(this.#replica, timestamp, { needsStart: true })
+    return await expiredBelow({ ...this.#below(Math.min(highWatermark, local?.offset ?? Infinity)), list }, cutoff)
   }
 
   #below(endOffset: number): SearchedLog {
