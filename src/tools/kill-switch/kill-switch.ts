@@ -14,6 +14,7 @@ import type { HostCluster, HostTopic } from '../host-cluster/host-cluster.ts'
 import { fetchLinkState } from '../host-cluster/link-state.ts'
 import { topicsWithoutRunningNodes } from '../host-cluster/running-nodes.ts'
 import { type GroupReset, resetGroups } from './group-resets.ts'
+import { dropLostRounds } from './lost-ends.ts'
 import { describeProducers, type PartitionProducer } from './partition-producers.ts'
 import { findCollisions, highestIssuedId, type ProducerCollision, skipProducerIds } from './producer-collisions.ts'
 import { planRetention } from './retention-risk.ts'
@@ -71,6 +72,7 @@ export async function planKillSwitch(cluster: HostCluster, request: KillSwitchRe
   const firstRunning = ofState.findIndex(id => cluster.brokerIds.includes(id))
   const nodeIds = ofState.slice(0, Math.max(firstRunning, 0))
   const names = selectedTopics(state, all, request)
+  await dropLostRounds(cluster, state, all)
   const allRewinds = rewindsOf(state)
   const topics = await mapBounded(names, TOPICS_IN_FLIGHT, async (name): Promise<TopicOutcome> => {
     try {

@@ -41,7 +41,7 @@ export interface TopicPlan {
   readonly warnings: readonly string[]
 }
 
-const SIZE_LIMIT = 'max.message.bytes'
+export const SIZE_LIMIT = 'max.message.bytes'
 
 export const hasFenceLimit = (configs: TopicFacts['configs']): boolean =>
   configs.get(SIZE_LIMIT) === fenceConfigs.get(SIZE_LIMIT)

@@ -6,13 +6,16 @@
  * operating system has had time to write them. An idle partition is then in neither.
  */
 import { mapAll } from '../../../core/async/bounded-work.ts'
+import type { Clock } from '../../../core/async/clock.ts'
 import { retryUntil, within } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { keepsHistory } from '../../../core/vocabulary/lost-range.ts'
 import type { RecentPeriod, RecoveryRound } from '../../state/records/recovery-record.ts'
-import type { EngineParts } from '../engine-parts.ts'
 
-type Parts = Pick<EngineParts, 'destination' | 'clock'>
+interface Parts {
+  readonly clock: Clock
+  /** The offset up to which a log has the source's records. Rejects if the log cannot be read. */
+  endOf(topicId: Uuid, partition: number): Promise<number>
+}
 
 interface TopicEnds {
   readonly heldMs: number
@@ -120,11 +123,10 @@ export class RecentEnds {
 
   /** Rejects if a log cannot be read. */
   async #holds({ topicId, ends }: Entry): Promise<boolean> {
-    const held = await mapAll([...ends.offsets], async ([partition, offset]) => {
-      const state = (await this.#parts.destination.openLog(topicId, partition)).state()
-      const { missingRange: lost } = state
-      return offset <= (lost && keepsHistory(lost, state) ? lost.from : state.logEndOffset)
-    })
+    const held = await mapAll(
+      [...ends.offsets],
+      async ([partition, offset]) => offset <= (await this.#parts.endOf(topicId, partition)),
+    )
     if (held.includes(false)) return false
     ends.isInherited = false
     return true
@@ -136,6 +138,19 @@ export class RecentEnds {
       return { topicId, heldMs: ends.heldMs, fallback: period.fallback }
     })
   }
+}
+
+/** Takes the mirrors out of the rounds whose records they have lost, in place. `load` copies a fallback. */
+export function fallBack<Round extends RecoveryRound & { readonly lagging: Set<Uuid> }>(
+  rounds: Round[],
+  lost: readonly LostEnds[],
+  load: (round: RecoveryRound) => Round,
+): void {
+  for (const { fallback } of lost)
+    if (fallback && rounds.every(({ timeMs }) => timeMs > fallback.timeMs)) rounds.unshift(load(fallback))
+  // The oldest round stays in any case, because a failover without a recovery point would repeat nothing.
+  for (const { topicId, heldMs } of lost)
+    for (const round of rounds.slice(1)) if (round.timeMs > heldMs) round.lagging.add(topicId)
 }
 
 interface Entry {

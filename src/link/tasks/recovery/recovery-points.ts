@@ -9,6 +9,7 @@ import { within } from '../../../core/async/time-limit.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'
+import { keepsHistory } from '../../../core/vocabulary/lost-range.ts'
 import type { TaskError } from '../../api/statuses.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
 import { isProgressTopic, REWIND_KEY } from '../../config/recovery-configs.ts'
@@ -22,7 +23,7 @@ import type { EngineParts } from '../engine-parts.ts'
 import { taskErrorOf } from '../sync-task.ts'
 import { IdleTransactions } from './idle-transactions.ts'
 import { MirroredOffsets, type ReportOf } from './mirrored-offsets.ts'
-import { type LostEnds, RecentEnds } from './recent-ends.ts'
+import { fallBack, type LostEnds, RecentEnds } from './recent-ends.ts'
 import { type RecoveryPoint, recentPointOf, recoveryPointOf, roundsToKeep } from './round-list.ts'
 import { readSourceEnds } from './source-ends.ts'
 import { isUnmirroredId, type SelectedTopics, UNLISTED, UnmirroredTopics } from './unmirrored-topics.ts'
@@ -276,17 +277,19 @@ export class RecoveryPoints {
     this.#fallBack(term, await term.recent.advance(idsWithSourceOffsets(this.members()), term.rounds))
   }
 
+  async #endOf(topicId: Uuid, partition: number): Promise<number> {
+    const state = (await this.#parts.destination.openLog(topicId, partition)).state()
+    const { missingRange: lost } = state
+    return lost && keepsHistory(lost, state) ? lost.from : state.logEndOffset
+  }
+
   #fallBack(term: Term, lost: readonly LostEnds[]): void {
-    for (const { fallback } of lost)
-      if (fallback && term.rounds.every(({ timeMs }) => timeMs > fallback.timeMs))
-        term.rounds = [loadedRound(fallback), ...term.rounds]
-    for (const { topicId, heldMs } of lost) {
-      // The oldest round stays in any case, because a failover without a recovery point would repeat nothing.
-      for (const round of term.rounds.slice(1)) if (round.timeMs > heldMs) round.lagging.add(topicId)
-      for (const record of this.#parts.desired.mirrorsOfTopic(topicId)) this.#mirrored.forget(record)
-    }
     if (lost.length === 0) return
-    term.rounds = roundsToKeep(term.rounds)
+    const rounds = [...term.rounds]
+    fallBack(rounds, lost, loadedRound)
+    term.rounds = roundsToKeep(rounds)
+    for (const { topicId } of lost)
+      for (const record of this.#parts.desired.mirrorsOfTopic(topicId)) this.#mirrored.forget(record)
     term.unsaved = 'change'
     const ids = new Set(lost.map(({ topicId }) => topicId))
     const topics = this.members().flatMap(({ topicId, mirrorTopic }) => (ids.has(topicId) ? mirrorTopic : []))
@@ -380,7 +383,7 @@ export class RecoveryPoints {
 
   /** Another coordinator may have dated commits since this node's last term, so its rounds must not outlast it. */
   get #current(): Term {
-    const { desired, journal, coordinates } = this.#parts
+    const { desired, journal, coordinates, clock } = this.#parts
     if (coordinates() && this.#term && this.#term.term === journal.term) return this.#term
     const { rounds = [], progress = [], refusedMs, recent } = desired.recovery(this.#linkId) ?? {}
     // A power failure of the brokers ends a term, and can shorten the logs.
@@ -388,7 +391,7 @@ export class RecoveryPoints {
     const loaded: Term = {
       term: journal.term,
       rounds: rounds.map(loadedRound),
-      recent: new RecentEnds(this.#parts, recent),
+      recent: new RecentEnds({ clock, endOf: (...log) => this.#endOf(...log) }, recent),
       progress: new Map(progress),
       lastMs: rounds.at(-1)?.timeMs ?? 0,
       changedMs: 0,
@@ -411,7 +414,7 @@ const loadedRound = (round: RecoveryRound): Round => ({
 })
 
 /** The log of a mirror that has begun to stop is no longer its source's. Its failover has checked it. */
-const idsWithSourceOffsets = (mirrors: readonly MirrorRecord[]): Set<Uuid> =>
+export const idsWithSourceOffsets = (mirrors: readonly MirrorRecord[]): Set<Uuid> =>
   new Set(mirrors.filter(hasSourceOffsets).map(({ topicId }) => topicId))
 
 export const isFollowedProgress = (configs: LinkConfigs, { sourceTopic, state }: MirrorRecord): boolean =>
