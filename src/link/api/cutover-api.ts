@@ -62,6 +62,8 @@ export interface CutoverRecord {
   readonly acceptedLosses: readonly string[]
   /** The node began the cutover to block the producers of a promote that was already pending. */
   readonly isOfPromote: boolean
+  /** The operator has asked for its rollback. */
+  readonly isAborted: boolean
   /** Until then, a CreateAcls request that had no response may still take effect. Otherwise -1. */
   readonly lateAclsUntilMs: number
   /** The topics of those requests, which may belong to the link's earlier cutovers. */
@@ -127,6 +129,7 @@ export interface UnblockResult {
 type Bookkeeping =
   | 'acceptedLosses'
   | 'awaitedTopics'
+  | 'isAborted'
   | 'isOfPromote'
   | 'liftedMs'
   | 'blocks'

@@ -3,7 +3,7 @@
 import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { CutoverRequest } from '../api/cutover-api.ts'
-import { batchAt, type EngineFixture } from '../fakes/engine-fixture.ts'
+import { batchAt, type EngineFixture, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { mirroring } from '../fakes/groups-fixture.ts'
 import { aclText } from '../ports/acl-names.ts'
 import { allowEveryone, denyWrites } from '../ports/write-block-acls.ts'
@@ -334,6 +334,83 @@ for (const isWritten of [true, false])
     await scene.assertComplete()
   })
 
+for (const [everyMs, outageSeconds, isNewCoordinator] of [
+  [500, 4, false],
+  [500, 12, false],
+  [500, 12, true],
+  [12_000, 30, true],
+  [12_000, 3600, true],
+] as const)
+  test(`an outage of ${outageSeconds} s is no silence (${everyMs} ms, new coordinator: ${isNewCoordinator})`, async () => {
+    const scene = await Scene.open()
+    const { fixture } = scene
+    scene.hasTimestamps = true
+    await scene.produce(everyMs)
+    await scene.act('promote')
+    await scene.pass(2)
+    fixture.source.failure = { failure: 'retriable', message: 'no route' }
+    if (isNewCoordinator) {
+      await fixture.engine.stop()
+      fixture.clock.skip(outageSeconds * 1000)
+    } else await fixture.clock.advance(outageSeconds * 1000)
+    fixture.source.failure = undefined
+    if (isNewCoordinator) await fixture.start()
+    // The producer reconnects later than the link.
+    scene.everyMs = undefined
+    await scene.pass(everyMs / 1000 + 1)
+    await scene.produce(everyMs, 3)
+    match(scene.mirror.reason ?? '', WAITS)
+    scene.everyMs = undefined
+    await scene.pass(everyMs / 500 + 30)
+    await scene.assertComplete()
+  })
+
+/** An open transaction keeps the cutover of a promote from setting its block. */
+async function preparingBlock(): Promise<Scene> {
+  const scene = await Scene.open({ hasAcl: true })
+  await scene.produce(500, 5)
+  scene.partition.openSince = 4
+  await scene.act('promote')
+  await scene.pass(8)
+  equal(scene.cutover.state, 'PREPARING')
+  return scene
+}
+
+test('a promote whose cutover has expired before its block gets another cutover', async () => {
+  const scene = await preparingBlock()
+  await scene.pass(118)
+  scene.partition.openSince = undefined
+  await scene.pass(20)
+  deepEqual([scene.cutover.state, scene.isBlocked], ['COMPLETED', true])
+  await scene.assertComplete()
+})
+
+test('a promote waits without a block once the operator has aborted its cutover', async () => {
+  const scene = await preparingBlock()
+  await scene.fixture.engine.cutovers.abort('west')
+  scene.partition.openSince = undefined
+  await scene.fixture.start()
+  await scene.pass(130)
+  deepEqual([scene.cutover.state, scene.fixture.source.admin.acls], ['ROLLED_BACK', [APP]])
+  match(scene.mirror.reason ?? '', WAITS)
+  await scene.fixture.engine.stop()
+})
+
+test('the rollback of a cutover of other topics does not keep the block from a promote', async () => {
+  const scene = await Scene.open({ hasAcl: true })
+  const { engine, source } = scene.fixture
+  source.addTopic('clicks', 1)
+  await engine.createMirror('west', mirrorRequest('clicks'))
+  await scene.produce(500, 5)
+  await scene.act('promote')
+  await scene.pass(0.5)
+  await scene.cutOver({ selection: { names: ['clicks'] }, blockWrites: false })
+  await engine.cutovers.abort('west')
+  await scene.pass(20)
+  deepEqual([scene.cutover.state, scene.isBlocked], ['COMPLETED', true])
+  await scene.assertComplete()
+})
+
 test('a withdrawn promote says why, and can be repeated', async () => {
   const scene = await Scene.open({ hasAcl: true })
   scene.isSuperUser = true
@@ -383,7 +460,7 @@ for (const [ending, downSeconds, stalls] of [
           await scene.assertComplete()
           continue
         }
-        // A promote whose cutover expires before the block goes on waiting.
+        // A promote whose cutover expires before the block stays pending, and gets its next cutover later.
         match(scene.mirror.status, /^(ACTIVE|PENDING_STOPPED)$/, killedAt)
         deepEqual(fixture.source.admin.acls, [APP], killedAt)
         await fixture.engine.stop()

@@ -234,7 +234,8 @@ export class Cutovers implements CutoversApi {
 
   async abort(name: string): Promise<CutoverView> {
     const { linkId } = requireLink(this.#context, name)
-    await recording(() => this.#change(linkId, rollback('The operator aborted it.'), isBeforePromote))
+    const aborted = { ...rollback('The operator aborted it.'), isAborted: true }
+    await recording(() => this.#change(linkId, aborted, isBeforePromote))
     const view = this.describe(name)
     if (view.state === 'ROLLING_BACK') this.#interrupts.get(linkId)?.abort()
     return view
@@ -321,7 +322,7 @@ export class Cutovers implements CutoversApi {
 
   /** A promote gets its write block from a cutover, which records it, watches it, and lifts it if the promote stalls. */
   async #blockForPromotes(link: LinkRecord): Promise<void> {
-    const units = waitingUnits(this.#context.desired, link)
+    const units = waitingUnits(this.#context.desired, link, this.#context.clock.nowMs())
     const names = await topicsToBlock(units, topics => this.#open(link, topics))
     if (names.length === 0) return
     const planned = await planCutover(link, this.#open(link, names), { selection: { names }, blocksByDefault: true })

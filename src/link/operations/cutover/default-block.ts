@@ -43,11 +43,16 @@ async function blockableUnits(link: CutoverLink, units: readonly Unit[]): Promis
   }
 }
 
-/** The units of pending promotes that wait for producers, unless a cutover has failed since they were requested. */
-export function waitingUnits(desired: DesiredState, { linkId, cutover }: LinkRecord): Unit[] {
+/**
+ * The units of pending promotes that wait for producers. After a cutover has failed for them, the next one waits for its
+ * deadline, so that a source that refuses the block is not asked at every check. An operator's abort declines the block.
+ */
+export function waitingUnits(desired: DesiredState, { linkId, cutover }: LinkRecord, nowMs: number): Unit[] {
   if (cutover && isInProgress(cutover)) return []
-  const failedMs = cutover?.state === 'ROLLED_BACK' ? cutover.startTimeMs : -1
-  const waits = (record: MirrorRecord): boolean => awaitsProducers(desired, record) && record.stateTimeMs > failedMs
+  const failed = cutover?.state === 'ROLLED_BACK' && (cutover.isAborted || nowMs < cutover.deadlineMs) && cutover
+  const failedMs = new Map(failed ? failed.topics.map(({ mirrorTopic }) => [mirrorTopic, failed.startTimeMs]) : [])
+  const waits = (record: MirrorRecord): boolean =>
+    awaitsProducers(desired, record) && record.stateTimeMs > (failedMs.get(record.mirrorTopic) ?? -1)
   return promotionUnits(desired.mirrorsOf(linkId)).flatMap(({ records, blockedBy }) =>
     blockedBy === undefined && records.every(waits) ? [records] : [],
   )

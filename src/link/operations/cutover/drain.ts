@@ -61,7 +61,9 @@ export class Drain {
     const isQuiet =
       observed.sinceMs - this.#change.atMs >= cutover.quietPeriodMs ||
       (forwarding && !this.#hasDirectClients && forwarding.writtenDirectly(cutover.quietPeriodMs) === undefined)
-    return isQuiet ? await link.recentProducer() : this.#change.reason
+    // Only observed silence counts for a slow producer, so the drain observes it during the quiet period too.
+    const producer = await link.recentProducer()
+    return isQuiet ? producer : this.#change.reason
   }
 
   /** `sinceMs` is the monotonic time at which the observation began. */

@@ -41,6 +41,7 @@ export async function planCutover(
     awaitedTopics: accepts(request, 'SOURCE_WRITES') ? [] : awaited.map(({ mirrorTopic }) => mirrorTopic),
     acceptedLosses: pendingLossesOf(request),
     isOfPromote: false,
+    isAborted: false,
     lateAclsUntilMs: late.length > 0 ? (last?.lateAclsUntilMs ?? -1) : -1,
     lateTopics: late,
     quietPeriodMs: request.quietPeriodMs ?? QUIET_PERIOD_MS,

@@ -33,6 +33,7 @@ export const cutoverFields = struct({
   isOfPromote: bool({ tag: 6 }),
   liftedMs: float64({ tag: 7, default: -1 }),
   acceptedLosses: list(string, { tag: 8 }),
+  isAborted: bool({ tag: 9 }),
 })
 
 type Stored = Omit<CutoverRecord, 'state' | 'blocks' | 'lateTopics'> & {

@@ -19,7 +19,9 @@ export const activityPeriodMs = (mirrors: number): number => scanPeriodMs(SAMPLE
 
 /** A write is recent for this long. */
 const RECENT_MS = 60_000
-/** The search by timestamp halves this time before the first sample, until it has dated each write within a slot. */
+/** While the source responds, requests and samples confirm it this often. A longer gap may hide an outage. */
+const CONFIRMED_MS = { request: 1000, sample: SAMPLE_MS + 500 }
+/** The search by timestamp halves this time before the last write, until it has dated each write within a slot. */
 const RECALL_MS = 128_000
 const SLOT_MS = 4000
 /** A fetcher can know an older high watermark than a request. After this time, a lower one means a truncation. */
@@ -59,6 +61,8 @@ interface Observation {
   writesMs: number[]
   /** The last write came after this time. Undefined if none is known. */
   writtenAfterMs: number | undefined
+  /** Silence counts from the last write, but not before this time. Each period that the node has not observed raises it. */
+  quietFromMs: number
   isRecalled: boolean
   /** When the source last responded for every partition, and the times of those fetch responses. */
   confirmedMs: number
@@ -89,11 +93,12 @@ export class SourceActivity {
       const ends = endsOf(mirror)
       const isKnown = ends.every(end => end !== undefined)
       const seen = this.#observations.get(mirror.topicId)
-      if (seen && isKnown && ends.every(({ timeMs }, partition) => timeMs !== seen.responseTimes[partition])) {
-        seen.responseTimes = ends.map(({ timeMs }) => timeMs)
-        this.#confirm(seen)
-      } else if (seen) seen.isCutOff = this.#clock.monotonicMs() - seen.confirmedMs > UNCONFIRMED_MS_MAX
-      if (isKnown && !seen?.isCutOff) this.#observe(mirror, sum(ends.map(({ highWatermark }) => highWatermark)))
+      const isNew = isKnown && ends.every(({ timeMs }, partition) => timeMs !== seen?.responseTimes[partition])
+      if (seen && isNew) this.#confirm(seen, CONFIRMED_MS.sample)
+      else if (seen) seen.isCutOff = this.#clock.monotonicMs() - seen.confirmedMs > UNCONFIRMED_MS_MAX
+      if (!isKnown || seen?.isCutOff) continue
+      const observed = this.#observe(mirror, sum(ends.map(({ highWatermark }) => highWatermark)))
+      if (isNew) observed.responseTimes = ends.map(({ timeMs }) => timeMs)
     }
   }
 
@@ -110,7 +115,7 @@ export class SourceActivity {
    */
   async recentProducer(mirror: MirrorRecord, source: Source, ends?: SourceEnds): Promise<string | undefined> {
     const current = ends ?? { highWatermarks: await offsetsAt(source, mirror, 'latest') }
-    const { writesMs, lastSampleMs, restartsUntilMs } = await this.#update(mirror, source, current)
+    const { writesMs, lastSampleMs, quietFromMs, restartsUntilMs } = await this.#update(mirror, source, current)
     const block = this.#facts.blockOf(mirror)?.kind
     if (block === 'lifting' || (block !== 'set' && lastSampleMs < restartsUntilMs))
       return (
@@ -118,7 +123,8 @@ export class SourceActivity {
         `for ${secondsText(RESTART_MS)} from the end of its rollback`
       )
     const { pauseMs, silenceMs } = paceOf(writesMs)
-    if (lastSampleMs - (writesMs.at(-1) ?? Number.NEGATIVE_INFINITY) >= silenceMs) return undefined
+    const lastMs = writesMs.at(-1)
+    if (lastMs === undefined || lastSampleMs - Math.max(lastMs, quietFromMs) >= silenceMs) return undefined
     const pace = pauseMs > 0 ? `was written at intervals of up to ${secondsText(pauseMs)}` : 'has just been written'
     return (
       `a producer may still be writing to source topic "${mirror.sourceTopic}", ` +
@@ -128,7 +134,7 @@ export class SourceActivity {
 
   async #update(mirror: MirrorRecord, source: Source, ends: SourceEnds): Promise<Observation> {
     const known = this.#observations.get(mirror.topicId)
-    if (known) this.#confirm(known)
+    if (known) this.#confirm(known, CONFIRMED_MS.request)
     const seen = this.#observe(mirror, sum(ends.highWatermarks.values()))
     const { openAtMs, lastSampleMs } = seen
     // The marker that ends a stopped producer's transaction would look like a write after a long pause.
@@ -139,7 +145,10 @@ export class SourceActivity {
     return seen
   }
 
-  /** Adds the writes from before the first sample, which a new mirror or a new link coordinator has not seen. */
+  /**
+   * Adds the writes from before the first sample, which a new mirror or a new link coordinator has not seen. The source
+   * may have been down since the last of them, so their age does not show that the producers have stopped.
+   */
   async #recall(mirror: MirrorRecord, source: Source, seen: Observation): Promise<void> {
     const { first } = seen
     const wallOffsetMs = this.#clock.nowMs() - this.#clock.monotonicMs()
@@ -153,17 +162,33 @@ export class SourceActivity {
       const middle = await pointAt((from.atMs + to.atMs) / 2)
       return (await Promise.all([slotsBetween(from, middle), slotsBetween(middle, to)])).flat()
     }
-    const slots = await slotsBetween(await pointAt(first.atMs - RECALL_MS), first)
+    let from = await pointAt(Math.min(mirror.createdTimeMs - wallOffsetMs, first.atMs) - RECALL_MS)
+    let last = first
+    const isWritten = from.end < first.end
+    while (isWritten && last.atMs - from.atMs > SLOT_MS) {
+      const middle = await pointAt((from.atMs + last.atMs) / 2)
+      if (middle.end < first.end) from = middle
+      else last = middle
+    }
+    const slots = isWritten ? await slotsBetween(await pointAt(last.atMs - RECALL_MS), last) : []
     if (seen.isRecalled) return
     seen.isRecalled = true
-    seen.writesMs = [...slots, ...seen.writesMs]
+    // Producers keep their pace across that time. A single write has no pace yet, so its age may be the first pause.
+    const unseenMs = slots.length > 1 ? first.atMs - last.atMs : 0
+    seen.writesMs = [...slots.map(ms => ms + unseenMs), ...seen.writesMs]
     const lastMs = slots.at(-1)
     if (lastMs !== undefined) seen.writtenAfterMs ??= lastMs - SLOT_MS
   }
 
-  /** Producers that wrote until an outage of the source or the link keep their pace across it. */
-  #confirm(seen: Observation): void {
+  /**
+   * Producers that wrote until an outage of the source or the link keep their pace across it. A gap of any length counts
+   * as a short silence, or a promote would never end beside a source that responds slowly.
+   */
+  #confirm(seen: Observation, expectedMs: number): void {
     const nowMs = this.#clock.monotonicMs()
+    const quietFromMs = Math.max(seen.quietFromMs, seen.writesMs.at(-1) ?? seen.quietFromMs)
+    const gapMs = nowMs - Math.max(seen.confirmedMs, quietFromMs)
+    if (gapMs > expectedMs) seen.quietFromMs = quietFromMs + gapMs - CONFIRMED_MS.request
     const writesMs = seen.isCutOff && withoutSilence(seen.writesMs, seen.confirmedMs, nowMs)
     Object.assign(seen, { confirmedMs: nowMs, isCutOff: false }, writesMs && { writesMs, lastSampleMs: nowMs })
   }
@@ -210,6 +235,7 @@ const firstObservation = (sample: Sample, nowMs: number): Observation => ({
   openAtMs: undefined,
   writesMs: [],
   writtenAfterMs: undefined,
+  quietFromMs: nowMs,
   isRecalled: false,
   confirmedMs: nowMs,
   responseTimes: [],
