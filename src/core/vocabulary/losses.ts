@@ -9,7 +9,12 @@ export interface Acceptance {
 export const ACCEPT_SUMMARY = 'accept the losses with these codes, which a refusal names'
 
 /** What a failover refuses. A preview accepts them, so that it reports every topic's findings. */
-export const LOSSES_OF_FAILOVER: readonly WarningCode[] = ['CUT_NOT_USED', 'GROUPS_NOT_REWOUND', 'GROUPS_NOT_SELECTED']
+export const LOSSES_OF_FAILOVER: readonly WarningCode[] = [
+  'CUT_NOT_USED',
+  'GROUPS_NOT_REWOUND',
+  'GROUPS_NOT_SELECTED',
+  'GROUP_SKIPS_RECORDS',
+]
 
 export const accepts = ({ accept = [] }: Acceptance, code: WarningCode): boolean => accept.includes(code)
 

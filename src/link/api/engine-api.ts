@@ -472,7 +472,7 @@ export interface LinkEngine {
   listGroupOffsets(link: string): GroupOffsetView[]
   /** Marks SYNCED offsets that this cluster no longer holds as STALE. */
   checkGroupOffsets(link: string): Promise<void>
-  /** Reads which groups of the source would have no offsets here, although no setting excludes them. */
+  /** Reads which groups of the source would have no offsets here or skip records, although no setting excludes them. */
   checkGroupSelection(link: string): Promise<Warning[]>
   /** The synced groups of the link's last cutover, as this cluster has them now. */
   listCutoverGroups(link: string): Promise<CutoverGroupView[]>

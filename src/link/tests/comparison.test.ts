@@ -1,6 +1,7 @@
 /** The comparison of a mirror's records and groups with its source, in health, the dry runs and `verify`. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { LOSSES_OF_FAILOVER } from '../../core/vocabulary/losses.ts'
 import { SourceError } from '../../core/vocabulary/source-error.ts'
 import { textsOf } from '../../core/vocabulary/warnings.ts'
 import { buildBatch } from '../../kafka/protocol/batches/build-batch.ts'
@@ -133,6 +134,41 @@ test('a start offset is no difference, but a group below it is', async t => {
   const [accepted] = await fixture.engine.alterMirrors('west', 'promote', { selection, validateOnly: false, accept })
   equal(accepted?.errorMessage, null)
   match(textsOf(accepted?.warnings).join(), /billing: The group would skip offsets 3 to 19/)
+})
+
+test('a group below the start offset is a cause beforehand, and prevents a failover while the source responds', async t => {
+  const { fixture, act } = await mirroring(t, { 'mirror.start.offset.spec': 'latest' })
+  const { engine } = fixture
+  const causes = async () => (await engine.checkGroupSelection('west')).map(({ code }) => code)
+  commitAtSource(fixture, 'current', { 'orders/0': 20 })
+  deepEqual(await causes(), [])
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  for (const validateOnly of [true, false]) {
+    const refusal = /changed nothing. Group "billing" is behind.*offsets 3 to 19.*--accept GROUP_SKIPS_RECORDS/
+    match((await act('failover', validateOnly))?.errorMessage ?? '', refusal)
+    await rejects(engine.deleteLink('west', { force: true, validateOnly }), { message: refusal })
+  }
+  deepEqual([engine.describeMirror('west', 'orders').status, await causes()], ['ACTIVE', ['GROUP_SKIPS_RECORDS']])
+
+  const drill = { selection, validateOnly: true, accept: LOSSES_OF_FAILOVER }
+  const [previewed] = await engine.alterMirrors('west', 'failover', drill)
+  ok(previewed?.warnings.some(({ code }) => code === 'GROUP_SKIPS_RECORDS'))
+  const accepting = { selection, validateOnly: false, accept: ['GROUP_SKIPS_RECORDS'] }
+  equal((await engine.alterMirrors('west', 'failover', accepting))[0]?.errorMessage, null)
+})
+
+test('a group below the start offset does not prevent a failover if the source hangs', async t => {
+  const { fixture, act } = await mirroring(t, { 'mirror.start.offset.spec': 'latest' })
+  commitAtSource(fixture, 'billing', { 'orders/0': 3 })
+  const thawed = Promise.withResolvers<void>()
+  fixture.source.frozen = thawed.promise
+  const failover = act('failover', false)
+  for (let second = 0; second < 10; second++) {
+    await fixture.settle()
+    await fixture.clock.advance(1000)
+  }
+  equal((await failover)?.errorMessage, null)
+  thawed.resolve()
 })
 
 test('a pending promote waits if a group has moved below the start offset, until a request accepts that', async t => {

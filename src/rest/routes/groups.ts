@@ -49,7 +49,7 @@ export function groupRoutes(app: RestApp, context: RestContext): void {
   app.get(
     `${LINK}/unselected-groups`,
     operation(
-      'Find the groups that read mirrored topics, and that the link neither syncs nor excludes',
+      "Find the groups that the link neither syncs nor excludes, or that are below a mirror's start offset",
       LinkParams,
       GroupSelectionReport,
     ),

@@ -96,11 +96,12 @@ export function causesOf(link: LinkData, nodes: readonly NodeData[]): Cause[] {
 }
 
 export const groupCausesOf = ({ losses }: GroupSelectionReport): Cause[] =>
-  losses.map(({ code, message }) =>
-    code === 'GROUPS_UNKNOWN'
-      ? { code, protection: 'UNKNOWN', title: 'Groups unknown', message, topics: [] }
-      : { code, protection: 'NOT_PROTECTED', title: 'Groups without offsets at the standby', message, topics: [] },
-  )
+  losses.map(({ code, message }) => {
+    if (code === 'GROUPS_UNKNOWN') return { code, protection: 'UNKNOWN', title: 'Groups unknown', message, topics: [] }
+    const title =
+      code === 'GROUP_SKIPS_RECORDS' ? 'A group would skip records' : 'Groups without offsets at the standby'
+    return { code, protection: 'NOT_PROTECTED', title, message, topics: [] }
+  })
 
 export function withoutEffects<Each extends Pick<Cause, 'code'>>(all: readonly Each[]): Each[] {
   const codes = new Set(all.map(({ code }) => code))

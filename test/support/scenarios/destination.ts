@@ -100,7 +100,7 @@ export async function borrowed(starting: Promise<Destination>): Promise<Destinat
 async function removeAll({ rest }: LockstepNode): Promise<void> {
   const { data: links } = (await rest.call('GET', '/links')) as { data: { link_name: string }[] }
   for (const { link_name: link } of links)
-    await rest.call('DELETE', `/links/${link}?force=true&accept=GROUPS_NOT_SELECTED`)
+    await rest.call('DELETE', `/links/${link}?force=true&accept=GROUPS_NOT_SELECTED,GROUP_SKIPS_RECORDS`)
   const topicsLeft = async () => {
     const { data } = (await rest.call('GET', '/topics')) as { data: { topic_name: string }[] }
     return data.map(({ topic_name: topic }) => topic).filter(topic => !topic.startsWith('__'))

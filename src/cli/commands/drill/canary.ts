@@ -132,7 +132,7 @@ export class Canary {
     signal.throwIfAborted()
     const startMs = performance.now()
     // No application moves to the clone, and the drill reports such a group for the original link.
-    const options = { retryTimeoutMs: RETRY_MS, accept: ['GROUPS_NOT_SELECTED'] }
+    const options = { retryTimeoutMs: RETRY_MS, accept: ['GROUPS_NOT_SELECTED', 'GROUP_SKIPS_RECORDS'] }
     const [row] = await admin.alterMirrors(name, 'failover', [clone], options)
     if (!row || row.error_code) throw new Error(`The failover was refused: ${row?.error_message}`)
     const [stopped] = await admin.waitForMirrors(name, 'failover', [clone], { timeoutMs, signal, pollIntervalMs: 50 })

@@ -22,10 +22,10 @@ import {
 } from '../mirrors/mirror-request.ts'
 import type { ActionResult } from '../stop/mirror-positions.ts'
 import type { StopContext } from '../stop/stop-mirror.ts'
+import { groupsGuard } from './plan/groups-guard.ts'
 import { type FailoverPlan, planFailover } from './plan/plan-failover.ts'
 import { setsGuard } from './plan/plan-sets.ts'
 import { cancelCreations, withCreations } from './plan/unfinished-creations.ts'
-import { unselectedGuard } from './plan/unselected-guard.ts'
 import { failoverReport } from './report/failover-report.ts'
 import { storedReport } from './report/stored-report.ts'
 import { withLateChecks } from './run/late-checks.ts'
@@ -57,7 +57,7 @@ export async function failOver(
   planned.catch(() => {})
   const guardOfSets = async () => await setsGuard(context, linkId, request, (await planned).mirrors)
   const [ofGroups, ofSets] = await Promise.all([
-    unselectedGuard(context, linkId, { ...request, topics, hasFinalSync: true }),
+    groupsGuard(context, linkId, { ...request, topics, hasFinalSync: true }),
     // Without a set, the creations are cancelled while the plan still waits for the source.
     setsOf(link.configs).length > 0 ? guardOfSets() : undefined,
   ])

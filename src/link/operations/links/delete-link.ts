@@ -36,9 +36,9 @@ import type { Unreleased } from '../../tasks/schemas/link-schemas.ts'
 import { isInRetryWindow } from '../../views/retry-window-view.ts'
 import { finalReports, previewReports } from '../failover/failover.ts'
 import { syncOffsetsForFailover } from '../failover/plan/final-offset-sync.ts'
+import { groupsGuard } from '../failover/plan/groups-guard.ts'
 import { planFailoverOfLink } from '../failover/plan/plan-failover.ts'
 import { assertNoLossOfSets } from '../failover/plan/plan-sets.ts'
-import { unselectedGuard } from '../failover/plan/unselected-guard.ts'
 import { storedReport } from '../failover/report/stored-report.ts'
 import {
   assertStoppable,
@@ -86,8 +86,8 @@ export async function deleteLink(
   }
   // This read runs beside the others, so that a source that does not respond is not awaited once more.
   const topics = link.deletingSinceMs === undefined ? open : []
-  const guard = unselectedGuard(context, link.linkId, { ...options, topics, hasFinalSync: !options.validateOnly })
-  const assertGroupsSelected = async (): Promise<void> => {
+  const guard = groupsGuard(context, link.linkId, { ...options, topics, hasFinalSync: !options.validateOnly })
+  const assertNoGroupSkips = async (): Promise<void> => {
     const refuse = await guard
     for (const mirror of context.desired.mirrorsOf(link.linkId)) refuse?.(mirror)
   }
@@ -115,7 +115,7 @@ export async function deleteLink(
   if (!keepsRetention(context, link, {}))
     warnings.push(...coded('RETENTION_DELETES', ...(await retentionWarnings(context, link, open))))
   if (options.validateOnly) {
-    await assertGroupsSelected()
+    await assertNoGroupSkips()
     const retried = context.desired
       .mirrorsOf(link.linkId)
       .filter(mirror => isInRetryWindow(mirror) || mirror.fence === 'forwarding')
@@ -129,7 +129,7 @@ export async function deleteLink(
   if (link.deletingSinceMs === undefined) assertAccepted(options, await returnKeptOffsets(context, link.linkId))
   if (open.length > 0 && link.deletingSinceMs === undefined) {
     await syncOffsetsForFailover(context, link, open)
-    await assertGroupsSelected()
+    await assertNoGroupSkips()
     await recordIntent(context, link)
   }
   const schemas = context.runtime(link.linkId)?.schemas

@@ -339,6 +339,7 @@ export class SwarmWave {
           left.map(({ history }) => history.mirror),
           {
             ...(this.#hasFillerTombstones && action === 'failover' && { accept_fillers: true }),
+            ...(action === 'failover' && { accept: ['GROUP_SKIPS_RECORDS'] }),
             ...(action === 'promote' && { accept: ['SOURCE_WRITES', 'GROUP_SKIPS_RECORDS'] }),
           },
         )

@@ -1,10 +1,12 @@
 /**
- * Refuses a failover that would leave a group without offsets, while the operator can still sync that group. Only a
- * source that names the group within the failover's source timeout causes a refusal.
+ * Refuses a failover that would leave a group without offsets, or move it past records that the mirror lacks, while the
+ * operator can still prevent that. Only a source that shows the group within the source timeout causes a refusal.
  */
 import { withDeadline } from '../../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
 import { type Acceptance, accepts } from '../../../../core/vocabulary/losses.ts'
+import type { WarningCode } from '../../../../core/vocabulary/warning-codes.ts'
+import type { Warning } from '../../../../core/vocabulary/warnings.ts'
 import { UnacceptedLoss } from '../../../api/unaccepted-loss.ts'
 import { sourceTimeoutMs } from '../../../config/recovery-configs.ts'
 import type { OperationContext } from '../../../runtime/operation-context.ts'
@@ -12,7 +14,7 @@ import { cutOfMirror } from '../../../state/cut-visibility.ts'
 import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { unselectedLosses } from '../../../tasks/groups/unselected-groups.ts'
-import { readUnselectedGroups } from '../../comparison/unselected-groups.ts'
+import { readSkippingGroups, readUnselectedGroups } from '../../comparison/unselected-groups.ts'
 
 interface Request extends Acceptance {
   readonly topics: readonly string[]
@@ -25,8 +27,8 @@ interface Request extends Acceptance {
  * Never rejects. Resolves to undefined if the request may proceed. The guard throws for the topics without such a group
  * too, because an application that had only some of its topics here could run on neither cluster.
  */
-export async function unselectedGuard(
-  context: Pick<OperationContext, 'desired' | 'runtime' | 'clock'>,
+export async function groupsGuard(
+  context: Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock'>,
   linkId: Uuid,
   request: Request,
 ): Promise<((record: MirrorRecord) => void) | undefined> {
@@ -36,13 +38,21 @@ export async function unselectedGuard(
   const isRefusable = (record: MirrorRecord): boolean =>
     hasSourceOffsets(record) && cutOfMirror(desired, record)?.phase !== 'ended'
   const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? []).filter(isRefusable)
-  if (!configs || mirrors.length === 0 || accepts(request, 'GROUPS_NOT_SELECTED')) return undefined
+  if (!configs || mirrors.length === 0) return undefined
   const isLost = health?.state === 'FAILED' || health?.state === 'UNAVAILABLE'
   if (isLost && !(request.hasFinalSync && configs.must('consumer.offset.sync.enable'))) return undefined
-  const found = await withDeadline(clock, sourceTimeoutMs(configs, request), signal =>
-    readUnselectedGroups(context, linkId, mirrors, signal),
-  ).catch(() => undefined)
-  const loss = found && unselectedLosses(found, mirrors).find(({ code }) => code === 'GROUPS_NOT_SELECTED')
+  const find = async (code: WarningCode, read: (signal: AbortSignal) => Promise<Warning[]>): Promise<Warning[]> => {
+    if (accepts(request, code)) return []
+    const losses = await withDeadline(clock, sourceTimeoutMs(configs, request), read).catch(() => [])
+    return losses.filter(loss => loss.code === code)
+  }
+  const found = await Promise.all([
+    find('GROUPS_NOT_SELECTED', async signal =>
+      unselectedLosses(await readUnselectedGroups(context, linkId, mirrors, signal), mirrors),
+    ),
+    find('GROUP_SKIPS_RECORDS', signal => readSkippingGroups(context, linkId, mirrors, signal)),
+  ])
+  const [loss] = found.flat()
   if (!loss) return undefined
   return record => {
     if (isRefusable(record))
