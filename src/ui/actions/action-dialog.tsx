@@ -111,8 +111,8 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
       {dry.value ? <ImpactOfRows action={action} rows={dry.value} /> : error.value ? null : <Nothing>Loading…</Nothing>}
       <LossChoice
         found={lossesOf(action, dry.value ?? [])}
-        accepted={[...accepted.value]}
-        toggle={code => (accepted.value = toggled(accepted.peek(), code))}
+        accepted={accepted.value}
+        choose={codes => (accepted.value = codes)}
       />
       {typed !== undefined && canDo ? <TypedName name={typed} isConfirmed={isConfirmed} /> : null}
     </Dialog>
@@ -159,7 +159,7 @@ function isResponding(link: string): boolean {
 /** The answers to the dry run, again for each choice of flags, and to the verb itself. */
 function useAction(link: string, action: string, topics: readonly string[] | undefined) {
   const flags = useSignal<ReadonlySet<MirrorActionOption>>(new Set())
-  const accepted = useSignal<ReadonlySet<string>>(new Set())
+  const accepted = useSignal<readonly string[]>([])
   const dry = useSignal<readonly AlterRow[] | undefined>(undefined)
   const done = useSignal<readonly AlterRow[] | undefined>(undefined)
   const error = useSignal<unknown>(undefined)
@@ -169,7 +169,7 @@ function useAction(link: string, action: string, topics: readonly string[] | und
     const body = {
       ...(topics ? { mirror_topic_names: topics } : { mirror_topic_name_pattern: '.*' }),
       ...Object.fromEntries([...requested].map(flag => [mirrorActionOptions[flag].field, true])),
-      ...(losses.size > 0 && { accept: [...losses] }),
+      ...(losses.length > 0 && { accept: losses }),
     }
     const query = { validate_only: isDry ? 'true' : undefined }
     // Of a dry run whose flags somebody has changed meanwhile nothing is told: another one is on its way.

@@ -39,9 +39,8 @@ export function DeleteLink({ link, close }: { readonly link: LinkData; readonly 
       error.value = problem
     }
   }
-  const toggle = (code: string) => {
-    const others = accepted.value.filter(other => other !== code)
-    accepted.value = accepted.value.includes(code) ? others : [...others, code]
+  const choose = (codes: readonly string[]) => {
+    accepted.value = codes
     error.value = undefined
   }
   const losses = [dry.error.value, error.value].flatMap(one => (one instanceof ApiError && one.lossCode) || [])
@@ -67,7 +66,7 @@ export function DeleteLink({ link, close }: { readonly link: LinkData; readonly 
         <input type="checkbox" checked={force.value} onClick={() => (force.value = !force.value)} />
         Fail over all mirrors that are not stopped
       </label>
-      <LossChoice found={losses} accepted={accepted.value} toggle={toggle} />
+      <LossChoice found={losses} accepted={accepted.value} choose={choose} />
       <h3>Dry run: nothing has been changed yet</h3>
       <Failure
         error={dry.error.value}

@@ -5,10 +5,12 @@ interface LossChoiceProps {
   /** The losses that the last dry run has found. It no longer finds all of those that are accepted. */
   readonly found: readonly string[]
   readonly accepted: readonly string[]
-  readonly toggle: (code: string) => void
+  readonly choose: (accepted: readonly string[]) => void
 }
 
-export function LossChoice({ found, accepted, toggle }: LossChoiceProps) {
+export function LossChoice({ found, accepted, choose }: LossChoiceProps) {
+  const toggle = (code: string) =>
+    choose(accepted.includes(code) ? accepted.filter(other => other !== code) : [...accepted, code])
   return [...new Set([...accepted, ...found])].sort().map(code => (
     <label key={code} class="check">
       <input type="checkbox" checked={accepted.includes(code)} onClick={() => toggle(code)} />

@@ -53,8 +53,6 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
   const { accept, blockWrites } = draft.value
   const blocks = blockWrites || report?.checks.some(({ name }) => name === 'write-block')
   const change = (changed: Partial<CutoverDraft>) => (draft.value = { ...draft.peek(), ...changed })
-  const toggle = (code: string) =>
-    change({ accept: accept.includes(code) ? accept.filter(other => other !== code) : [...accept, code] })
   return (
     <Dialog
       title={`Cut over link ${link}`}
@@ -80,7 +78,11 @@ export function StartCutover({ link, pattern, begun, close }: StartCutoverProps)
       {report || problem || dry.error.value ? null : <Nothing>Loading…</Nothing>}
       {report ? <ReadinessReport report={report} isBrief /> : null}
       {topics.length > 0 ? <p>Topics: {namesText(topics)}</p> : null}
-      <LossChoice found={report ? lossesIn(report) : []} accepted={accept} toggle={toggle} />
+      <LossChoice
+        found={report ? lossesIn(report) : []}
+        accepted={accept}
+        choose={codes => change({ accept: codes })}
+      />
       <TypedName name={link} isConfirmed={isConfirmed} />
       <Failure error={error.value} />
     </Dialog>
