@@ -228,7 +228,7 @@ const rows = {
     scope: 'topic',
     drill: 'WARNING',
     meaning:
-      'A recopy or the deletion of a link drops group offsets that the nodes cannot read or commit now, so those groups can skip records.',
+      'A restore or the deletion of a link affects group offsets that the nodes cannot read or commit now, so those groups can skip records.',
   },
   STILL_WRITTEN: {
     scope: 'topic',

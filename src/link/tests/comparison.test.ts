@@ -152,7 +152,7 @@ test('a group below the start offset is a cause beforehand, and prevents a failo
 
   const drill = { selection, validateOnly: true, accept: LOSSES_OF_FAILOVER }
   const [previewed] = await engine.alterMirrors('west', 'failover', drill)
-  ok(previewed?.warnings.some(({ code }) => code === 'GROUP_SKIPS_RECORDS'))
+  ok(previewed?.warnings?.some(({ code }) => code === 'GROUP_SKIPS_RECORDS'))
   const accepting = { selection, validateOnly: false, accept: ['GROUP_SKIPS_RECORDS'] }
   equal((await engine.alterMirrors('west', 'failover', accepting))[0]?.errorMessage, null)
 })

@@ -96,6 +96,19 @@ test('after a repair, the link syncs a prefixed group that had committed an offs
   await fixture.stop()
 })
 
+test('a repair removes the members that may have read foreign records, and is refused for any other', async () => {
+  const { fixture, west, runAction } = await setUp()
+  writeOffsets(west.cluster.groups, 'audit', [{ topic, partition: 1, offset: 4, metadata: '' }])
+  const audit = Object.assign(west.cluster.groups.get('audit') ?? {}, { hasMembers: true })
+  equal((await runAction('truncate-and-restore'))?.lossCode, 'GROUP_OFFSETS_DELETED')
+  Object.assign(audit, { members: [{ memberId: 'pod', clientId: 'audit', clientHost: '/10.0.0.1', instanceId: null }] })
+  await runAction('truncate-and-restore')
+  await fixture.pass(2000)
+  assertRepaired(fixture)
+  equal(audit.hasMembers, false)
+  await fixture.stop()
+})
+
 test('sweep: a repair continues after a crash at any step, and the topic stays read-only', async () => {
   for (const step of ['take over', 'export', 'truncate'])
     for (const side of ['before', 'after'] as const) {

@@ -134,16 +134,81 @@ test('a cancelled recopy leaves the offsets as they are, and a deleted link leav
   deepEqual([...last.values()], [null, null, null])
 })
 
-test('a truncation lowers a running group once its members have left, also after a crash', async t => {
+const members = [{ memberId: 'pod', clientId: 'reader', clientHost: '/10.0.0.1', instanceId: null }]
+
+/** A consumer that finds no offset in the new copy begins at its end, and commits that. */
+for (const isRunning of [true, false])
+  test(`a consumer that starts before its offsets have returned goes back to them (running: ${isRunning})`, async t => {
+    const fixture = await withGroups(t)
+    const { cluster } = fixture.east
+    const { groups } = cluster
+    const write = cluster.commit.bind(cluster)
+    const loading = t.mock.method(cluster, 'commit', (...of: Parameters<typeof write>) =>
+      of[0] === 'billing' ? fail('the coordinator is not available') : write(...of),
+    )
+    await recopy(fixture)
+    commit(groups, 'billing', [5, 2])
+    if (isRunning) Object.assign(groups.get('billing') ?? {}, { hasMembers: true, members })
+    await fixture.east.start()
+    loading.mock.restore()
+    await fixture.pass(3000)
+    deepEqual([offsetsOf(groups, 'billing'), groups.get('billing')?.hasMembers], [[3, 2], false])
+
+    // From now on, a consumer starts at a valid offset.
+    commit(groups, 'billing', [5, 5])
+    Object.assign(groups.get('billing') ?? {}, { hasMembers: true, members })
+    await fixture.east.start()
+    await fixture.pass(35_000, 5000)
+    deepEqual(
+      [offsetsOf(groups, 'billing'), groups.get('billing')?.hasMembers, keptGroups(fixture)],
+      [[5, 5], true, []],
+    )
+  })
+
+async function truncating(t: TestContext): Promise<PeerFixture> {
   const fixture = await withGroups(t)
+  fixture.east.cluster.canTruncate = true
+  await fixture.east.start()
+  return fixture
+}
+
+/** The position of a member can lie beyond the truncation although its commit does not, as for `audit`. */
+test('a truncation removes the members of its groups, so that they read their offsets again', async t => {
+  const fixture = await truncating(t)
+  const { groups } = fixture.east.cluster
+  writeOffsets(groups, 'other', [{ topic: 'clicks', partition: 0, offset: 9, metadata: '' }])
+  for (const group of groups.values()) Object.assign(group, { hasMembers: true, members })
+  equal((await restore(fixture))?.errorMessage, null)
+  await fixture.pass(3000)
+  deepEqual(
+    ['audit', 'billing', 'other'].map(group => [groups.get(group)?.hasMembers, ...offsetsOf(groups, group)]),
+    [
+      [false, 2, undefined],
+      [false, 3, 4],
+      [true, undefined, undefined],
+    ],
+  )
+})
+
+test('a member that cannot be removed prevents the truncation', async t => {
+  const fixture = await truncating(t)
+  const { east } = fixture
+  Object.assign(east.cluster.shareGroups.get('jobs') ?? {}, { hasMembers: true })
+  for (const validateOnly of [true, false]) {
+    const row = await restore(fixture, { validateOnly })
+    deepEqual([row?.lossCode, east.isWritable('orders')], ['GROUP_OFFSETS_DELETED', true])
+    match(row?.errorMessage ?? '', /Stop the members of the groups jobs on/)
+  }
+})
+
+test('a truncation lowers a running group once its members have left, also after a crash', async t => {
+  const fixture = await truncating(t)
   const { east } = fixture
   const { groups } = east.cluster
-  east.cluster.canTruncate = true
-  await east.start()
   commit(groups, 'billing', [6, 7])
   const billing = groups.get('billing') ?? { hasMembers: false }
   billing.hasMembers = true
-  await restore(fixture)
+  await restore(fixture, { accept: ['GROUP_OFFSETS_DELETED'] })
   await fixture.pass(3000)
   deepEqual([east.status('orders'), offsetsOf(groups, 'billing')], ['ACTIVE', [6, 7]])
   await east.start()
@@ -154,10 +219,8 @@ test('a truncation lowers a running group once its members have left, also after
 })
 
 async function truncatingWithoutBilling(t: TestContext) {
-  const fixture = await withGroups(t)
+  const fixture = await truncating(t)
   const { east } = fixture
-  east.cluster.canTruncate = true
-  await east.start()
   const billing = east.cluster.groups.get('billing')
   ok(billing)
   billing.outage = 'error'

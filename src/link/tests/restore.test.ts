@@ -411,7 +411,7 @@ test('start offsets of share groups beyond the cut are clamped, too', async () =
   shareGroups.set('beyond', { offsets: at(12), hasMembers: false })
   shareGroups.set('below', { offsets: at(5), hasMembers: false })
   shareGroups.set('working', { offsets: at(12), hasMembers: true })
-  await restore(fixture.east, ['orders'], { paused: true })
+  await restore(fixture.east, ['orders'], { paused: true, accept: ['GROUP_OFFSETS_DELETED'] })
   await fixture.pass(1000)
   equal(fixture.east.status('orders'), 'PAUSED')
   const starts = ['beyond', 'below', 'working'].map(group => shareGroups.get(group)?.offsets.get('orders/0')?.offset)

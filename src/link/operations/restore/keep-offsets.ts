@@ -1,12 +1,12 @@
-/** Finds the group offsets that Kafka deletes with a recopied topic. */
+/** Finds the group offsets that Kafka deletes with a recopied topic, and the members that a restore cannot move. */
 
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import { retryUntil } from '../../../core/async/time-limit.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { listed } from '../../../core/listed.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import type { Acceptance } from '../../../core/vocabulary/losses.ts'
-import { coded } from '../../../core/vocabulary/warnings.ts'
+import { type Acceptance, accepts } from '../../../core/vocabulary/losses.ts'
+import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
 import type { GroupOffset } from '../../ports/index.ts'
@@ -14,7 +14,9 @@ import { type OperationContext, requireRunning } from '../../runtime/operation-c
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
 import { isDamaged } from '../../state/records/mirror-phase.ts'
+import type { TruncationRecord } from '../../state/records/mirror-record.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
+import { hasLastingMembers } from '../../tasks/groups/commit-over-members.ts'
 import { type GroupKind, groupKinds, shareGroupKind } from '../../tasks/groups/group-kinds.ts'
 import { isSyncedByPeer } from '../../tasks/groups/standby-commits.ts'
 import type { RestorePlan } from './plan-restore.ts'
@@ -25,6 +27,8 @@ interface LocalGroup {
   readonly group: string
   readonly isShare: boolean
   readonly hasMembers: boolean
+  /** True if the nodes cannot remove the members. */
+  readonly isLasting: boolean
   readonly offsets: readonly GroupOffset[]
 }
 
@@ -44,7 +48,7 @@ export interface KeepingRequest extends Acceptance {
 /** The coordinators of a cluster that has just returned are still loading. */
 const RETRY_DEADLINE_MS = 10_000
 
-/** Reads the groups once for all topics of a request, and only if one of them needs a new copy. */
+/** Reads the groups once for all topics of a request, and only if one of them is truncated or needs a new copy. */
 export function groupReader(context: Context, linkId: Uuid): KeepingRequest['localGroups'] {
   let read: Promise<LocalGroups> | undefined
   return () => (read ??= readGroups(context, linkId))
@@ -63,9 +67,10 @@ async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> 
   const note = (error: unknown): undefined => void problems.push({ message: messageOf(error) })
   const read = async (kind: GroupKind, group: string): Promise<void> => {
     const found = await kind.here(destination, group)
-    if (found.kind === 'offsets')
-      groups.push({ group, isShare: kind === shareGroupKind, hasMembers: found.hasMembers, offsets: found.offsets })
-    else if (found.isDenied) problems.push({ group, message: found.message })
+    if (found.kind === 'offsets') {
+      const { hasMembers, offsets } = found
+      groups.push({ group, isShare: kind === shareGroupKind, hasMembers, isLasting: hasLastingMembers(found), offsets })
+    } else if (found.isDenied) problems.push({ group, message: found.message })
     else throw new Error(`group "${group}": ${found.message}`)
   }
   for (const kind of groupKinds) {
@@ -77,6 +82,27 @@ async function readGroups(context: Context, linkId: Uuid): Promise<LocalGroups> 
     )
   }
   return { groups, problems, isSyncedAgain }
+}
+
+/** A member keeps its position beyond a truncation offset, and skips the records that the mirror appends below it. */
+export async function lastingMembersLoss(
+  request: KeepingRequest,
+  { topic, isMirror }: { readonly topic: string; readonly isMirror: boolean },
+  truncations: readonly TruncationRecord[],
+): Promise<Warning[]> {
+  const truncated = new Set(truncations.flatMap(each => (each.offset < each.endOffset ? each.partition : [])))
+  if (truncated.size === 0 || accepts(request, 'GROUP_OFFSETS_DELETED')) return []
+  const { groups, isSyncedAgain } = await request.localGroups()
+  const running = groups
+    .filter(({ group, isLasting }) => isLasting && (isMirror || !isSyncedAgain(group)))
+    .filter(({ offsets }) => offsets.some(one => one.topic === topic && truncated.has(one.partition)))
+    .map(({ group }) => group)
+  return coded(
+    'GROUP_OFFSETS_DELETED',
+    running.length > 0 &&
+      `Stop the members of the groups ${listed(running.sort())} on this cluster. The nodes cannot remove them, so ` +
+        `they could keep a position beyond the truncation of topic '${topic}', and skip the next mirrored records.`,
+  )
 }
 
 /** Changes nothing. Throws UnacceptedLoss unless all offsets can be kept, or the request has named their loss. */
@@ -96,6 +122,7 @@ export async function planKeptOffsets(
     topic,
     topicId: plan.topic.topicId,
     isTruncated: false,
+    mayHaveReset: true,
     sourceTopicId: plan.sourceTopic.topicId,
   }
   const found = groups.flatMap(({ offsets: all, ...local }) => {
@@ -129,5 +156,7 @@ export async function planKeptOffsets(
     `Stop the members of the groups ${listed(running)} on this cluster. Kafka deletes their offsets with topic ` +
       `'${topic}' and lets no other client commit for them, so they could skip records of the new copy.`
   assertAccepted(request, coded('GROUP_OFFSETS_DELETED', loss && skip ? `${loss} ${skip}` : loss || skip))
-  return found.flatMap(({ hasMembers: _, ...kept }, index) => (denials[index]?.length ? [] : { ...ids, ...kept }))
+  return found.flatMap(({ hasMembers: _, isLasting: __, ...kept }, index) =>
+    denials[index]?.length ? [] : { ...ids, ...kept },
+  )
 }

@@ -7,6 +7,7 @@ import { mapBounded } from '../../../core/async/bounded-work.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
+import { assertAccepted } from '../../api/unaccepted-loss.ts'
 import { countRecords } from '../../mirror/partition/divergent-tail.ts'
 import { firstForeignOffset } from '../../mirror/partition/foreign-records.ts'
 import { isSameTopicId } from '../../mirror/partition/topic-identity.ts'
@@ -21,7 +22,8 @@ import { isReleased } from '../../state/fenced-mirror.ts'
 import { type MirrorId, mirrorQueue } from '../../state/mirror-changes.ts'
 import type { RestoreRecord, TruncationRecord } from '../../state/records/mirror-record.ts'
 import { operatorAclsOf } from '../../tasks/acls/fence-acls.ts'
-import { type DecidedRestore, sum } from './continue-restore.ts'
+import { type DecidedRestore, type RecopyConsent, sum } from './continue-restore.ts'
+import { type KeepingRequest, lastingMembersLoss } from './keep-offsets.ts'
 import { exportNotes } from './truncate-tails.ts'
 
 type Context = Pick<
@@ -32,13 +34,17 @@ type Context = Pick<
 const parallel = 8
 
 /** Resolves when the truncation offsets are durable. The reconciler exports the records and truncates the logs. */
-export async function repairMirror(context: Context, id: MirrorId, paused: boolean): Promise<DecidedRestore> {
+export async function repairMirror(
+  context: Context,
+  id: MirrorId,
+  request: KeepingRequest & Pick<RecopyConsent, 'paused'>,
+): Promise<DecidedRestore> {
   const { topicId, stateEpoch } = context.changes.current(id)
-  const { truncations, warnings } = await planRepair(context, id)
+  const { truncations, warnings } = await planRepair(context, id, request)
   const plan = context.admin().handOver.plan(topicId)
   const sinceMs = context.clock.nowMs()
   const restore: RestoreRecord = {
-    paused,
+    paused: request.paused ?? false,
     exportsTail: true,
     sinceMs,
     truncations,
@@ -62,8 +68,8 @@ export async function repairMirror(context: Context, id: MirrorId, paused: boole
   return { truncations, warnings: [...warnings, ...coded('TRUNCATION', ...exportNotes(context, record))] }
 }
 
-export async function previewRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {
-  const { truncations, warnings } = await planRepair(context, id)
+export async function previewRepair(context: Context, id: MirrorId, request: KeepingRequest): Promise<DecidedRestore> {
+  const { truncations, warnings } = await planRepair(context, id, request)
   return {
     truncations,
     warnings: [
@@ -74,14 +80,14 @@ export async function previewRepair(context: Context, id: MirrorId): Promise<Dec
 }
 
 /** Only partitions with foreign batches are truncated. The others may still be mirroring. */
-async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestore> {
+async function planRepair(context: Context, id: MirrorId, request: KeepingRequest): Promise<DecidedRestore> {
   const { desired, destination } = context
   const record = assertTransition(context, id, 'restore')
   if (!context.tailExports) throw refusal(id, 'this node cannot export records')
   const { topicId, sourceTopic } = record
   const { comparison } = destination.appender
   const { source } = requireRunning(context, id.linkId)
-  return await querySource(desired.link(id.linkId)?.name ?? id.linkId, source, async () => {
+  const plan = await querySource(desired.link(id.linkId)?.name ?? id.linkId, source, async () => {
     const [topic] = await source.describeTopics([sourceTopic])
     if (!topic || !isSameTopicId(topic.topicId, record.sourceTopicId))
       throw refusal(id, `the source topic '${sourceTopic}' was deleted or recreated`)
@@ -109,6 +115,11 @@ async function planRepair(context: Context, id: MirrorId): Promise<DecidedRestor
     )
     return { truncations: truncations.flat(), warnings }
   })
+  assertAccepted(
+    request,
+    await lastingMembersLoss(request, { topic: id.mirrorTopic, isMirror: true }, plan.truncations),
+  )
+  return plan
 }
 
 const refusal = ({ mirrorTopic }: MirrorId, reason: string): Error =>

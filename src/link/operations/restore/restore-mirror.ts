@@ -24,6 +24,7 @@ import {
   type RestoreContext,
   sum,
 } from './continue-restore.ts'
+import { type KeepingRequest, lastingMembersLoss } from './keep-offsets.ts'
 import { assertNoTransactions } from './open-transactions.ts'
 import { planRestore, type RestorePlan } from './plan-restore.ts'
 import { previewRepair, repairMirror } from './repair-mirror.ts'
@@ -36,7 +37,7 @@ type Context = RestoreContext & Pick<OperationContext, 'operations' | 'chains' |
 const NOT_CONTINUED =
   '. The node cancels a recopy that has not deleted its topic. Repeat the request when the topic is writable again'
 
-export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'>, RecopyConsent {
+export interface RestoreOptions extends MirrorActionOptions<'truncate-and-restore'>, RecopyConsent, KeepingRequest {
   readonly phases: Phases
   /** Rejects if the topic could not be replaced. */
   assertReplaceable(plan: RestorePlan): Promise<void>
@@ -56,7 +57,7 @@ export async function restoreMirror(
   id: MirrorId,
   options: RestoreOptions & Recopier,
 ): Promise<ActionResult> {
-  if (hasFailed(context, id)) return resultOf(await repairMirror(context, id, options.paused ?? false))
+  if (hasFailed(context, id)) return resultOf(await repairMirror(context, id, options))
   // The plan is made outside the queues, so that no other action waits for an unresponsive source. A refusal at this
   // point changes nothing.
   const plan = await options.phases.run(phase => prepare(context, id, phase, options).finally(phase.barrier))
@@ -80,7 +81,7 @@ export async function restoreMirror(
 
 /** What a restore would truncate now. Changes nothing. */
 export async function previewRestore(context: Context, id: MirrorId, options: RestoreOptions): Promise<ActionResult> {
-  if (hasFailed(context, id)) return resultOf(await previewRepair(context, id))
+  if (hasFailed(context, id)) return resultOf(await previewRepair(context, id, options))
   const plan = await options.phases.run(phase => prepare(context, id, phase, options))
   assertConsent(plan, options, { isDryRun: true })
   return resultOf({
@@ -106,6 +107,11 @@ async function prepare(
   const plan = await planRestore(context, link, { name: id.mirrorTopic, phase, mayRecopy })
   const unexported = await exportLoss(context, plan)
   assertAccepted(options, [...primaryLoss(plan), ...unexported, ...(await retentionLoss(context, link, plan))])
+  if (!plan.recopy)
+    assertAccepted(
+      options,
+      await lastingMembersLoss(options, { topic: id.mirrorTopic, isMirror: false }, plan.truncations),
+    )
   if (!mayRecopy && !plan.recopy)
     await assertNoTransactions(context, plan.topic).catch(error => {
       if (error instanceof OperationalError) throw error

@@ -6,7 +6,7 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { syncedGroups } from '../../config/topic-rules.ts'
-import type { GroupOffset } from '../../ports/index.ts'
+import type { DestinationGroup, GroupOffset } from '../../ports/index.ts'
 import { type OperationContext, topicNameQueue } from '../../runtime/operation-context.ts'
 import type { MirrorId } from '../../state/mirror-changes.ts'
 import type { KeptOffset, KeptOffsetsRecord } from '../../state/records/kept-offsets-record.ts'
@@ -15,6 +15,7 @@ import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord, keptOffsetsStateRecord, tombstone } from '../../state/records/record-codec.ts'
 import { keptOffsetsKey } from '../../state/records/state-key.ts'
 import { inWaves } from '../../tasks/group-waves.ts'
+import { commitOverMembers, hasLastingMembers } from '../../tasks/groups/commit-over-members.ts'
 import { kindOf } from '../../tasks/groups/group-kinds.ts'
 import { recordOf } from '../../tasks/groups/plan-group.ts'
 
@@ -81,9 +82,17 @@ async function returnToGroup(
       own => own.topic === topic && own.partition === partition && own.source && own.offset === present.get(partition),
     )
   const isStopped = mirror.state === 'STOPPED'
-  const present = await presentOffsets(context, kept)
-  const isMoved = (one: KeptOffset): boolean =>
-    isClients(present.get(one.partition), one, mirror.startOffsets[one.partition] ?? 0)
+  // The applications of a writable topic start from the failover's offsets, and must not be moved back.
+  const mayHaveReset = kept.mayHaveReset === true && !isStopped
+  const { present, found } = await presentOffsets(context, kept)
+  const startOf = ({ partition }: KeptOffset): number => mirror.startOffsets[partition] ?? 0
+  const isMoved = (one: KeptOffset): boolean => isClients(present.get(one.partition), one, startOf(one), mayHaveReset)
+  const hasReached = (offsetOf: (one: KeptOffset) => number): boolean =>
+    kept.offsets.every(one => Math.max(startOf(one), offsetOf(one)) <= (ends[one.partition] ?? Infinity))
+  // Members that are removed before the copy has reached their offsets would read it all from its start.
+  const isValid = mayHaveReset && hasReached(found.hasMembers ? one => one.offset : startOf)
+  const removesMembers = isValid && found.hasMembers && !hasLastingMembers(found)
+  const trustClients = () => linkChanges.append(linkId, [keptOffsetsStateRecord({ ...kept, mayHaveReset: false })])
   if (isStopped && kept.offsets.some(isMoved)) {
     // A running client can reach its old commit by chance, and would then be moved back.
     const offsets = kept.offsets.filter(one => !isMoved(one))
@@ -102,7 +111,12 @@ async function returnToGroup(
     if (offset !== present.get(partition))
       writes.push({ topic, partition, offset, metadata: offset === one.committedOffset ? one.metadata : '' })
   }
-  if (writes.length === 0) return isCopied && context.clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
+  // Only a commit removes the members.
+  if (removesMembers && writes.length === 0) writes.push(...found.offsets.filter(one => one.topic === topic))
+  if (writes.length === 0) {
+    if (isValid) await trustClients()
+    return isCopied && !mayHaveReset && context.clock.nowMs() - mirror.createdTimeMs >= LATE_DELETION_MS
+  }
   const configs = context.runtime(linkId)?.configs
   if (!isStopped && configs?.must('consumer.offset.sync.enable') && syncedGroups(configs)(group)) {
     // The sync would take any other commit for a client's, and never replace it.
@@ -111,40 +125,59 @@ async function returnToGroup(
       groupOffsetsStateRecord({ linkId, group, written: recordOf(writes, { here, written }) }),
     ])
   }
-  const outcome = await commit(context, kept, writes)
+  const outcome = await commit(context, kept, writes, { removesMembers })
+  // Members that cannot be removed may stay for days, and would then repeat all that they have read.
+  if (isValid && (outcome === 'committed' || hasLastingMembers(found))) await trustClients()
   // In a writable topic, the members of a group keep their own position.
   return outcome === 'other-type' || (outcome === 'in-use' && isStopped)
 }
 
 /** Lowers the commits that have not changed since they were kept. Resolves to false while the group has members. */
 async function lowerGroup(context: Context, kept: KeptOffsetsRecord): Promise<boolean> {
-  const present = await presentOffsets(context, kept)
+  const { present } = await presentOffsets(context, kept)
   const writes = kept.offsets.flatMap(({ committedOffset, ...lowered }) =>
     present.get(lowered.partition) === committedOffset ? { ...lowered, topic: kept.topic } : [],
   )
   return writes.length === 0 || (await commit(context, kept, writes)) !== 'in-use'
 }
 
-/** By partition. */
-async function presentOffsets({ destination }: Context, kept: KeptOffsetsRecord): Promise<Map<number, number>> {
+/** `present` has the topic's offsets by partition. */
+async function presentOffsets(
+  { destination }: Context,
+  kept: KeptOffsetsRecord,
+): Promise<{ present: Map<number, number>; found: Extract<DestinationGroup, { kind: 'offsets' }> }> {
   const { topic, group } = kept
   const partitions = new Set(kept.offsets.map(({ partition }) => partition))
   const found = await kindOf(kept).here(destination, group)
   if (found.kind !== 'offsets') throw new Error(`the offsets of group ${group} cannot be read: ${found.message}`)
   if (kept.isTruncated && found.unknown?.some(one => one.topic === topic && partitions.has(one.partition)))
     throw new Error(`the share coordinator of group ${group} reports no start offset`)
-  return new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
+  const present = new Map(found.offsets.filter(one => one.topic === topic).map(one => [one.partition, one.offset]))
+  return { present, found }
 }
 
-async function commit({ admin, logger }: Context, kept: KeptOffsetsRecord, writes: readonly GroupOffset[]) {
+async function commit(
+  context: Context,
+  kept: KeptOffsetsRecord,
+  writes: readonly GroupOffset[],
+  { removesMembers = false } = {},
+) {
+  const { admin, logger } = context
   const { topic, group } = kept
-  const result = await kindOf(kept).write(admin(), group, writes)
+  const result = removesMembers
+    ? await commitOverMembers(context, group, writes)
+    : await kindOf(kept).write(admin(), group, writes)
   if (result.kind === 'failed') throw new Error(`the offsets of group ${group} cannot be committed: ${result.message}`)
   if (result.kind === 'committed')
     logger.info('committed the offsets that a restore or a stop has kept', { topic, group })
   return result.kind
 }
 
-/** The old commit is no client's progress. It survives if the group's coordinator was down during the deletion. */
-const isClients = (present: number | undefined, { committedOffset, offset }: KeptOffset, start: number): boolean =>
-  present !== undefined && present !== start && present !== offset && present !== committedOffset
+/**
+ * The old commit is no client's progress. It survives if the group's coordinator was down during the deletion. After a
+ * reset, a commit beyond the kept offset can have skipped records, and one among the fillers is out of range.
+ */
+function isClients(present: number | undefined, kept: KeptOffset, start: number, mayHaveReset: boolean): boolean {
+  if (present === undefined || [start, kept.offset, kept.committedOffset].includes(present)) return false
+  return !mayHaveReset || (start < present && present < kept.offset)
+}

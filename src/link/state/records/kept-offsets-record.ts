@@ -30,6 +30,11 @@ export interface KeptOffsetsRecord {
   /** The offsets are valid only in a mirror of this topic. */
   readonly sourceTopicId: Uuid
   readonly offsets: readonly KeptOffset[]
+  /**
+   * True until the group has had valid offsets in the new copy. A consumer that starts before then follows
+   * `auto.offset.reset`, so neither its position nor its commit shows what it has read.
+   */
+  readonly mayHaveReset?: boolean
 }
 
 /** Release 0.6.0 reads version 0 of this record as a coordinator's no-op. */
@@ -47,6 +52,7 @@ const table = message({
     isTruncated: bool(),
     sourceTopicId: uuid(),
     offsets: array(struct({ partition: int32(), committedOffset: long(), offset: long(), metadata: string() })),
+    mayHaveReset: bool({ tag: 0, default: false }),
   },
 })
 

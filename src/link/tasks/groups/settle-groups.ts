@@ -16,6 +16,7 @@ import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
 import { groupOffsetsStateRecord, keptOffsetsStateRecord } from '../../state/records/record-codec.ts'
 import type { EngineParts } from '../engine-parts.ts'
+import { commitOverMembers } from './commit-over-members.ts'
 import { consumerGroupKind, type GroupKind, shareGroupKind } from './group-kinds.ts'
 import { isSyncedByPeer } from './standby-commits.ts'
 
@@ -32,7 +33,7 @@ const retryDeadlineMs = 10_000
 
 /**
  * Reads and commits each group once for all these topics of one link. Returns, for each topic, a suffix for its state
- * reason that names the groups whose offsets could not be reset, such as groups with members. It can be repeated.
+ * reason that names the groups whose offsets could not be reset, such as share groups with members. It can be repeated.
  * After a truncation, it rejects while a coordinator is unavailable. Such a group may lie beyond the log end, and would
  * skip the records that the mirror appends below its offset.
  */
@@ -97,7 +98,7 @@ async function settleGroup(
   if (found.kind !== 'offsets') throw new Error(found.message)
   const resets = [...Map.groupBy(found.offsets, ({ topic }) => topic)].flatMap(([topic, offsets]) => {
     const record = mirrors.get(topic)
-    return record ? resetsOf(record, offsets) : []
+    return record ? resetsOf(record, offsets, found.hasMembers) : []
   })
   const linkId = resets[0]?.linkId
   if (linkId === undefined) return undefined
@@ -115,15 +116,21 @@ async function settleGroup(
     }))
     await linkChanges.append(linkId, [groupOffsetsStateRecord({ linkId, group, written: [...others, ...ours] })])
   }
-  const beyond = resets.filter(isMoved)
+  const beyond = resets.filter(({ mayBeBeyond }) => mayBeBeyond)
   // All offsets of a synced group are committed again, so that the remote cluster recognizes them as the link's.
   const writes = (isSynced ? resets : beyond).map(({ to }) => to)
   if (writes.length === 0) return undefined
-  const outcome = await kind.write(admin(), group, writes)
+  const outcome =
+    beyond.length > 0 && kind === consumerGroupKind
+      ? await commitOverMembers({ destination, admin }, group, writes).catch(
+          error => ({ kind: 'failed', message: messageOf(error) }) as const,
+        )
+      : await kind.write(admin(), group, writes)
   if (outcome.kind === 'committed' || beyond.length === 0) return undefined
   attempt.topics = topicsOf(beyond)
   // No sync lowers this group later, so it would skip the records that the mirror appends at these offsets.
-  if (!isSynced) await linkChanges.append(linkId, keptRecords(mirrors, attempt, beyond))
+  const moved = isSynced ? [] : beyond.filter(({ from, to }) => from !== to.offset)
+  if (moved.length > 0) await linkChanges.append(linkId, keptRecords(mirrors, attempt, moved))
   if (outcome.kind === 'failed') throw new Error(outcome.message)
   return `the commit was refused: ${outcome.kind}`
 }
@@ -141,19 +148,20 @@ interface Reset {
   readonly linkId: Uuid
   readonly from: number
   readonly to: GroupOffset
+  /** True if the commit lies beyond the truncation offset, or the position of a member can. */
+  readonly mayBeBeyond: boolean
 }
-
-const isMoved = ({ from, to }: Reset): boolean => from !== to.offset
 
 const topicsOf = (resets: readonly Reset[]): string[] => [...new Set(resets.map(({ to }) => to.topic))]
 
-function resetsOf(record: MirrorRecord, offsets: readonly GroupOffset[]): Reset[] {
-  const ends = new Map(record.restore?.truncations.map(({ partition, offset }) => [partition, offset]))
+function resetsOf(record: MirrorRecord, offsets: readonly GroupOffset[], hasMembers: boolean): Reset[] {
+  const truncations = new Map(record.restore?.truncations.map(each => [each.partition, each]))
   const resets = offsets.map(committed => {
-    const end = ends.get(committed.partition) ?? committed.offset
+    const { offset: end = committed.offset, endOffset = end } = truncations.get(committed.partition) ?? {}
     const to = committed.offset > end ? { ...committed, offset: end, metadata: '' } : committed
-    return { linkId: record.linkId, from: committed.offset, to }
+    const mayBeBeyond = committed.offset > end || (hasMembers && endOffset > end)
+    return { linkId: record.linkId, from: committed.offset, to, mayBeBeyond }
   })
   // A repair does not change which cluster owns a group that has read no foreign record.
-  return isBeingRepaired(record) && !resets.some(isMoved) ? [] : resets
+  return isBeingRepaired(record) && !resets.some(({ mayBeBeyond }) => mayBeBeyond) ? [] : resets
 }
