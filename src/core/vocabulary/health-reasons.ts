@@ -362,6 +362,16 @@ const rows = {
     hasOwnCheck: true,
     isAdvisory: true,
   },
+  ACLS_LOST: {
+    level: 'DEGRADED',
+    drill: 'FAILED',
+    words: 'with ACLs that the source has lost',
+    cause:
+      'The source has lost ACLs together with its topics, and the link [withholds their deletion](../reference/sync.md#deleted-acls).',
+    remedy: 'Create the ACLs at the source again, or delete the revoked ones at the destination.',
+    appliesTo: 'unstopped',
+    isAdvisory: true,
+  },
   NO_CONSISTENT_CUT: {
     level: 'DEGRADED',
     words: 'without a consistent cut',

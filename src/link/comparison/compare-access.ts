@@ -11,6 +11,7 @@ import { operationWord } from '../../core/shell-words.ts'
 import { finding } from '../../core/vocabulary/findings.ts'
 import type { WarningCode } from '../../core/vocabulary/warning-codes.ts'
 import type { Finding } from '../api/cutover-api.ts'
+import { isSelectedFor, type NameFilter } from '../config/name-filters.ts'
 import type { AccessFacts, AclBinding } from '../ports/index.ts'
 import {
   ANY_HOST,
@@ -145,6 +146,16 @@ export function compareAccess(comparison: AccessComparison): Finding[] {
   })
   return [...merged([...ofResources, ...ofPatterns], comparison), ...iamFindings(comparison)]
 }
+
+/** The `isUnusedGroup` of a link with these group filters. `active` are all groups of the source that may have members. */
+export const unusedGroups =
+  (filters: readonly NameFilter[], active: readonly string[]) =>
+  (name: string, isPrefix: boolean): boolean =>
+    !isSelectedFor(filters, name, 'LOCAL_MIRROR') &&
+    // ACL sync narrows such a prefix to the selected groups, which are compared one by one.
+    ((isPrefix &&
+      filters.some(one => one.filterType === 'INCLUDE' && one.name.startsWith(name) && one.patternType !== 'REGEX')) ||
+      !active.some(id => (isPrefix ? id.startsWith(name) : id === name)))
 
 /** The principals that may do anything with one of the resources at the source. `EVERYONE` stands for unnamed ones. */
 export function usersOf(source: EffectiveAccess, resources: readonly UsedResource[]): Set<string> {

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { aclsOf, createAcls, deleteAcls, hasAcl, parse } from '../fakes/acl-notation.ts'
 import { ALL, GRANTS, linked, REVERSE } from '../fakes/linked-pair.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
-import { STANDBY_HALF } from '../fakes/planned-halves.ts'
+import { PRIMARY_HALF, STANDBY_HALF } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
 import { aclText } from '../ports/acl-names.ts'
 
@@ -116,10 +116,34 @@ for (const times of [0, 2])
     await pair.act(east, 'truncate-and-restore', { selection: { names: ['shop.a'] } })
     await pair.act(east, REVERSE, { selection: { names: ['shop.a'] } })
     for (const side of [east, west]) assertAclsOf('bob', side, [])
+    await west.start()
+    await pair.sync()
+    const topics = await west.engine.topics.list('twin')
+    const { reason } = topics.find(({ sourceTopicName }) => sourceTopicName === 'shop.b') ?? {}
+    deepEqual([west.status('shop.a'), reason], ['ACTIVE', 'DELETED_AT_PRIMARY'])
+    equal(east.isWritable('shop.b'), true)
+    east.cluster.deleteTopic('shop.b')
+    east.cluster.addTopic('shop.b', 1)
+    await west.start()
+    await pair.sync()
+    equal(west.status('shop.b'), 'ACTIVE')
   })
 
-const errorsOf = ({ engine }: PeerCluster): string =>
-  JSON.stringify(engine.describeLink('twin').tasks.find(({ name }) => name === 'AclSync')?.errors)
+test('a topic that is deleted after a test failover is mirrored again', async t => {
+  const pair = await linked(t)
+  await pair.act(pair.west, 'failover', { selection: { names: ['shop.b'] } })
+  pair.west.cluster.deleteTopic('shop.b')
+  await pair.west.start()
+  await pair.sync()
+  equal(pair.west.status('shop.b'), 'ACTIVE')
+})
+
+/** The errors of the task, and the link's own reason about lost ACLs. */
+function errorsOf({ engine }: PeerCluster): string {
+  const { tasks, health } = engine.describeLink('twin')
+  const errors = tasks.flatMap(({ name, errors }) => (name === 'AclSync' ? errors : []))
+  return JSON.stringify([...errors, ...health.reasons.filter(({ code }) => code === 'ACLS_LOST')])
+}
 
 /** The cluster keeps its id. Its operator creates the topics again, as Strimzi does. */
 function loseDisks({ cluster }: PeerCluster, { recreates }: { readonly recreates: boolean }): void {
@@ -150,7 +174,7 @@ for (const [times, isOneWay, recreates] of [
       GRANTS.filter(acl => !hasAcl(standby, acl)),
       [],
     )
-    match(errorsOf(standby), /The source has lost the link's topics, and 4 ACLs/)
+    match(errorsOf(standby), /ACLS_LOST.*the source has lost its topics, and 4 ACLs/)
     equal(listed(standby)?.length, GRANTS.length)
     createAcls(primary, ...GRANTS)
     await pair.sync()
@@ -260,4 +284,103 @@ test('a promote and a cutover to a former primary refuse to undo a revocation, a
   deepEqual([await statusOf([]), await statusOf(['ACCESS_REVOKED'])], ['FAILED', 'WARNING'])
   match((await responded(pair, runAction(east, 'promote', ALL)))?.errorMessage ?? '', /--accept ACCESS_REVOKED/)
   await pair.act(east, 'promote', { ...ALL, accept: ['ACCESS_REVOKED'] })
+})
+
+for (const [action, isOneWay] of [
+  [REVERSE, false],
+  ['promote', true],
+] as const)
+  test(`${action} refuses to lock out a user until the request accepts that`, async t => {
+    const pair = await linked(t, { isOneWay })
+    const { east, west } = pair
+    createAcls(east, 'ALLOW bob WRITE TRANSACTIONAL_ID *')
+    await pair.sync()
+    for (const validateOnly of [true, false]) {
+      const row = await responded(pair, runAction(west, action, { ...ALL, validateOnly, accept: ['ACCESS_REVOKED'] }))
+      match(row?.errorMessage ?? '', /User:bob loses Write on the transactional id \*.*--accept ACCESS_LOST/)
+    }
+    await pair.act(west, action, { ...ALL, accept: ['ACCESS_LOST'] })
+  })
+
+test('a cutover refuses to lock out a user of a link that syncs ACLs, and a failover does not', async t => {
+  const pair = await linked(t, { isOneWay: true })
+  createAcls(pair.east, 'ALLOW bob WRITE TRANSACTIONAL_ID *')
+  await pair.sync()
+  const statusOf = async (more: object) => {
+    const checking = pair.west.engine.cutovers.check('twin', { ...ALL, ...more })
+    await pair.pass(20_000, 1000)
+    return (await checking).checks.find(({ name }) => name === 'acls')?.status
+  }
+  deepEqual(
+    [await statusOf({}), await statusOf({ accept: ['ACCESS_LOST'] }), await statusOf({ allowLockout: true })],
+    ['FAILED', 'WARNING', 'WARNING'],
+  )
+  await pair.act(pair.west, 'failover')
+})
+
+test('a promote takes a new grant along, and leaves the ACLs to the operator of a link that syncs none', async t => {
+  for (const isSynced of [true, false]) {
+    const westHalf = { ...STANDBY_HALF, 'acl.sync.enable': `${isSynced}`, 'acl.sync.ms': '300000' }
+    const pair = await linked(t, { westHalf, isOneWay: true })
+    const grant = 'ALLOW dee READ TOPIC shop.a'
+    createAcls(pair.east, grant)
+    await pair.act(pair.west, 'promote')
+    equal(hasAcl(pair.west, grant), isSynced)
+  }
+})
+
+test('a link without mirrors follows a revocation, but not a source that returns empty', async t => {
+  const westHalf = { ...STANDBY_HALF, 'auto.create.mirror.topics.enable': 'false', 'acl.sync.scope': 'ALL' }
+  const pair = await linked(t, { westHalf, isOneWay: true })
+  deleteAcls(pair.east, GRANTS[0])
+  await pair.sync()
+  pair.east.process.kill()
+  pair.east.cluster.statusRecords.length = 0
+  pair.east.asSource.topics.clear()
+  loseDisks(pair.east, { recreates: true })
+  await pair.sync()
+  deepEqual(
+    GRANTS.map(acl => hasAcl(pair.west, acl)),
+    [false, true, true, true],
+  )
+  match(errorsOf(pair.west), /ACLS_LOST.*3 ACLs/)
+})
+
+test("a copy of a grant of the primary's nodes from before the second half can be deleted for good", async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const grant = 'ALLOW node WRITE TOPIC shop.*'
+  await responded(
+    pair,
+    east.engine.deleteLink('twin', { validateOnly: false, force: false }).then(() => []),
+  )
+  await pair.sync()
+  createAcls(east, grant)
+  await pair.sync()
+  await east.link('twin', PRIMARY_HALF)
+  await pair.sync()
+  equal(hasAcl(west, grant), true)
+  deleteAcls(west, grant)
+  await pair.sync()
+  deepEqual(pair.has(grant), [true, false])
+})
+
+test("a list of the standby's ACLs that arrives after the switch does not undo a revocation", async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const [open, outdated] = [west.asSource.open.bind(west.asSource), west.cluster.acls]
+  const late = Promise.withResolvers<typeof outdated>()
+  const describeAcls = t.mock.fn(async () => west.cluster.acls)
+  west.asSource.open = (...given) => ({ ...open(...given), describeAcls })
+  await east.start()
+  await pair.sync()
+  describeAcls.mock.mockImplementationOnce(() => late.promise)
+  await pair.sync()
+  deleteAcls(east, GRANTS[0])
+  await pair.act(west, REVERSE)
+  // No further round can repair what this one does.
+  describeAcls.mock.mockImplementation(() => Promise.reject(new Error('the source does not respond')))
+  late.resolve(outdated)
+  await pair.sync()
+  deepEqual(pair.has(GRANTS[0]), [false, false])
 })

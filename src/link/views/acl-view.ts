@@ -1,9 +1,11 @@
 /** Describes the ACLs that a link created or deleted, and the changes that it withholds, for REST. */
 
+import { counted } from '../../core/counted.ts'
 import type { DeletedAclView, OwnedAclView, WithheldAclChangeView } from '../api/engine-api.ts'
 import { aclText, aclWords } from '../ports/acl-names.ts'
 import type { AclBinding } from '../ports/index.ts'
 import { type OperationContext, requireLink } from '../runtime/operation-context.ts'
+import type { LinkRecord } from '../state/records/link-record.ts'
 import { isRefusal } from '../tasks/acls/acl-sync.ts'
 import { deletedAcls } from '../tasks/acls/known-acls.ts'
 import { stoppedMirrors } from '../tasks/acls/stopped-mirrors.ts'
@@ -44,6 +46,20 @@ export function withheldAclChangeViews(
   const isFailing = runtime?.task('AclSync')?.errors.some(error => !isRefusal(error))
   // Known changes stay listed while the sync does not run, but "none" is claimed only by a sync that does.
   return changes?.length === 0 && (isFailing || runtime?.configs.must('cluster.link.paused')) ? undefined : changes
+}
+
+/** It reads the link's records, so an outage of the source does not hide them. After a failover, they need no action. */
+export function lostAclsText(
+  context: Pick<OperationContext, 'desired' | 'runtime'>,
+  { linkId, name }: LinkRecord,
+): string | undefined {
+  const { length } = context.desired.keptAcls(linkId).filter(({ isLost }) => isLost)
+  const runtime = context.runtime(linkId)
+  if (length === 0 || !runtime?.configs.must('acl.sync.enable') || runtime.sides().ofLink === 'local') return undefined
+  return (
+    `the source has lost its topics, and ${counted(length, 'ACL')} with them. This cluster keeps its ACLs for a failover. ` +
+    `Create them at the source again, or delete the revoked ones here. For the commands, run: lockstep acl list --link ${name} --withheld`
+  )
 }
 
 function viewOf({ destination }: Context, acl: AclBinding): OwnedAclView {

@@ -23,6 +23,8 @@ export interface LinkFacts extends Pick<LinkView, 'state' | 'errorMessage' | 'ta
   readonly throttledCreations?: string | undefined
   /** Describes the exactly-once applications that have no consistency set. */
   readonly missingSets?: string | undefined
+  /** Describes the ACLs that the link keeps although the source has lost them. */
+  readonly lostAcls?: string | undefined
   readonly mirrors: readonly { readonly mirrorTopicName: string; readonly health: MirrorHealth }[]
 }
 
@@ -51,6 +53,7 @@ export function linkHealthView(link: LinkFacts): LinkHealthView {
     ...condition('RECOVERY_POINT_TOO_OLD', link.missedObjective),
     ...condition('CREATION_THROTTLED', link.throttledCreations),
     ...condition('NO_CONSISTENCY_SET', link.missingSets),
+    ...condition('ACLS_LOST', link.lostAcls),
   ]
   for (const { code, message } of ofLink) found.set(code, empty(code, message))
   for (const { mirrorTopicName: topic, health } of link.mirrors)

@@ -8,6 +8,7 @@ import { linkErrorOf } from '../state/link-health.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import { isRunning } from '../state/records/mirror-phase.ts'
 import { shareGroupKind } from '../tasks/groups/group-kinds.ts'
+import { lostAclsText } from './acl-view.ts'
 import { cutoverSummary, leftoverBlocks, leftoverBlockText, runningCutoverText } from './cutover-view.ts'
 import { linkHealthView } from './link-health-view.ts'
 import { categoryCounts, linkMetrics, type MirrorRow, mirrorRow, type ViewParts } from './mirror-view.ts'
@@ -50,6 +51,7 @@ export function linkView(
       missedObjective: recoveryPoint && missedObjective(recoveryPoint),
       throttledCreations: context.throttledCreations.describe(link.linkId),
       missingSets: context.runtime(link.linkId)?.sets.missing.problem,
+      lostAcls: lostAclsText(context, link),
       cutover: runningCutoverText(link.cutover),
       leftoverBlock: leftover.length > 0 ? leftoverBlockText(leftover) : undefined,
     }),

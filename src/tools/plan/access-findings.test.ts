@@ -1,5 +1,5 @@
 /** A plan compares the source with the destination as it will be once the link has synced the ACLs. */
-import { match, strictEqual } from 'node:assert/strict'
+import { doesNotMatch, match, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { LinkConfigs } from '../../link/config/link-configs.ts'
 import { acl } from '../../link/fakes/access-facts.ts'
@@ -82,4 +82,16 @@ test("an open source's clients need grants at a standalone node that other hosts
   }
   match(linesAt('edge'), /^WARNING .* no client to Read or Write\. .*\nkafka-acls --bootstrap-server edge:8091 /)
   strictEqual(linesAt('127.0.0.1'), '')
+})
+
+test('a wildcard on groups that the link narrows is no loss, unless the link has nothing to narrow it to', () => {
+  const groupFilters = [{ name: 'billing', patternType: 'LITERAL', filterType: 'INCLUDE' }]
+  const configs = new LinkConfigs(new Map([['consumer.offset.group.filters', JSON.stringify({ groupFilters })]]))
+  const source = {
+    acls: [acl('ALLOW app READ TOPIC orders'), acl('ALLOW app READ GROUP *')],
+    activeGroups: ['billing'],
+  }
+  const closed = { sourceAllowsEveryone: false }
+  doesNotMatch(lines({ ...source, configs, readingGroups: ['billing'] }, {}, closed), /WARNING/)
+  match(lines(source, {}, closed), /^WARNING User:app loses Read on the group \*/)
 })

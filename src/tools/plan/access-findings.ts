@@ -3,8 +3,9 @@
 import { listed } from '../../core/listed.ts'
 import { shellWord } from '../../core/shell-words.ts'
 import type { Finding } from '../../core/vocabulary/findings.ts'
-import { compareAccess, type UsedResource, unknownAccess } from '../../link/comparison/compare-access.ts'
+import { compareAccess, type UsedResource, unknownAccess, unusedGroups } from '../../link/comparison/compare-access.ts'
 import { compareUnmoved } from '../../link/comparison/compare-unmoved.ts'
+import { groupFiltersOf } from '../../link/config/name-filters.ts'
 import { type AccessFacts, type AclBinding, unread } from '../../link/ports/index.ts'
 import { withoutWriteBlocks } from '../../link/ports/write-block-acls.ts'
 import { aclsInScope, linkOnlyPrincipals } from '../../link/tasks/acls/acl-scope.ts'
@@ -54,6 +55,7 @@ export function accessFindings(plan: Facts): Finding[] {
       ? factsOf(destination, [...knownAcls(destination), ...synced], plan.destinationAllowsEveryone, own)
       : standaloneFacts(plan, [...synced]),
     resources: resourcesOf(plan),
+    isUnusedGroup: source.activeGroups && unusedGroups(groupFiltersOf(source.configs), source.activeGroups),
     groupPrefix: '',
     // The operator can grant access while the link copies. The cutover refuses a lockout.
     lockout: 'WARNING',

@@ -29,6 +29,7 @@ export interface Problem {
 /** The tabs that explain a cause. The others are a filter of the link's mirrors. */
 const TABS: Readonly<Record<string, string>> = {
   TASK_FAILING: '/tasks',
+  ACLS_LOST: '/acls',
   CUTOVER_IN_PROGRESS: '/cutover',
   RECOVERY_POINT_TOO_OLD: '',
   NO_CONSISTENCY_SET: '',

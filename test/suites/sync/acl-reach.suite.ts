@@ -137,8 +137,7 @@ describe(`a primary in ${eastMode} mode, and a standby in ${westMode} mode`, { s
         async () => match(await west.run('acl list --withheld'), /no\s+evidence\s+of\s+a\s+revocation/),
         WAIT,
       )
-      const link = await west.node.rest.call('GET', `/links/${west.link.name}?include_tasks=true`)
-      match(JSON.stringify(link), /The source has lost the link's topics/)
+      match((await west.attempt('status')).output, /ACLS_LOST/)
       await west.run(`mirror failover ${ORDERS} ${FORCED}`)
       strictEqual((await west.application.consume(ORDERS))[0]?.records.length, 3)
     }),

@@ -70,6 +70,7 @@ const NEVER_TESTED = [
 const NEED_NO_MIRROR = ['NEVER_MIRRORED', 'LOOP', 'STOPPED']
 /** These need no further request to know that the operator has not selected the topic. */
 const UNSELECTED = ['AUTO_CREATE_DISABLED', 'NOT_INCLUDED', 'EXCLUDED', 'LEFT_OUT']
+const SELECTED = ['NO_PRIMARY_SIDE', 'DELETED_AT_PRIMARY', 'SELECTION_NOT_AUTHORIZED']
 const FILTER_CONDITIONS = ['AUTO_CREATE_ENABLED', 'INCLUDED_BY_FILTER', 'NOT_EXCLUDED_BY_FILTER']
 
 /** Never rejects. `error` is present if the link could not be read at all. */
@@ -252,7 +253,7 @@ export async function judgeSelection(
     reason,
     mirroring_ended,
   }: SourceTopicData): Promise<boolean> => {
-    if (mirroring_ended || reason === 'NO_PRIMARY_SIDE' || reason === 'SELECTION_NOT_AUTHORIZED') return true
+    if (mirroring_ended || SELECTED.includes(reason ?? '')) return true
     if (UNSELECTED.includes(reason ?? '')) return false
     const { conditions } = await admin.rest.get<MirrorExplanation>(`${linkPath(link)}/explain`, { query: { topic } })
     return !conditions.some(({ name, answer }) => FILTER_CONDITIONS.includes(name) && answer === 'NO')

@@ -10,6 +10,7 @@ const WITHOUT_REMEDY: readonly string[] = [
   'NODE_UNREACHABLE',
   'LAG_UNKNOWN',
   'RECOVERY_POINT_TOO_OLD',
+  'ACLS_LOST',
 ] satisfies HealthCode[]
 
 /** For nodes that could not be read. */

@@ -3,12 +3,14 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverSettings } from '../../../core/vocabulary/cutover-settings.ts'
 import { howToAccept } from '../../../core/vocabulary/losses.ts'
+import type { WarningCode } from '../../../core/vocabulary/warning-codes.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import {
   type AccessComparison,
   compareAccess,
   type UsedResource,
   unknownAccess,
+  unusedGroups,
 } from '../../comparison/compare-access.ts'
 import { compareUnmoved, revokedUsers } from '../../comparison/compare-unmoved.ts'
 import { EffectiveAccess } from '../../comparison/effective-access.ts'
@@ -17,6 +19,7 @@ import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
 import { groupPrefixOf } from '../../config/topic-rules.ts'
 import { type AccessFacts, type AccessRules, type AclBinding, type SourceCluster, unread } from '../../ports/index.ts'
 import { withoutWriteBlocks } from '../../ports/write-block-acls.ts'
+import type { PrimarySides } from '../../remote/status/primary-sides.ts'
 import { fencedWritersOf } from '../../remote/status/source-chain.ts'
 import { type OperationContext, requireRunning } from '../../runtime/operation-context.ts'
 import { lateBlocksOf } from '../../state/records/late-blocks.ts'
@@ -125,10 +128,12 @@ export async function accessFindings(
           ),
         ]
       : []
+  // Without ACL sync, the operator provides the destination's ACLs, possibly for other principals.
+  const mustKeepAccess = comparison.lockout === 'FAILED' && syncsAcls(configs, sides)
   return {
     // The documented permissions of a link do not include transactional ids.
     acls: [
-      ...compareAccess(comparison),
+      ...compareAccess(comparison).map(one => (mustKeepAccess && locksOut(one) ? refused(one, 'ACCESS_LOST') : one)),
       ...unknown('WARNING', 'groups', groups),
       ...unknown('INFO', 'transactional ids', writers),
     ],
@@ -137,9 +142,23 @@ export async function accessFindings(
     revoked,
     blockers: revoked
       .filter(({ code }) => sides.isFormerPrimary && code === 'ACCESS_REVOKED')
-      .map(one => ({ ...one, status: 'FAILED', message: `${one.message} ${howToAccept('ACCESS_REVOKED')}` })),
+      .map(one => refused(one, 'ACCESS_REVOKED')),
   }
 }
+
+/** True if either half of the link syncs ACLs. */
+export const syncsAcls = (configs: LinkConfigs, { peer }: PrimarySides): boolean =>
+  configs.must('acl.sync.enable') || peer?.aclFilters !== undefined
+
+/** No producer or consumer needs an ACL on the cluster. */
+export const locksOut = ({ code, status, subject }: Finding): boolean =>
+  code === 'ACCESS_LOST' && status !== 'INFO' && subject !== 'cluster'
+
+const refused = (found: Finding, code: WarningCode): Finding => ({
+  ...found,
+  status: 'FAILED',
+  message: found.status === 'FAILED' ? found.message : `${found.message} ${howToAccept(code)}`,
+})
 
 async function sourceAccess(
   context: Context,
@@ -231,13 +250,7 @@ async function syncedGroups({ source, configs, topics, signal }: Reading): Promi
     })
   })
   const active = listing.groups.flatMap(({ groupId, state }) => (mayHaveMembers(state) ? groupId : []))
-  const isUnusedGroup = (name: string, isPrefix: boolean): boolean =>
-    !listing.problem &&
-    !isSelectedFor(filters, name, 'LOCAL_MIRROR') &&
-    // ACL sync narrows such a prefix to the selected groups, which are compared one by one.
-    ((isPrefix &&
-      filters.some(one => one.filterType === 'INCLUDE' && one.name.startsWith(name) && one.patternType !== 'REGEX')) ||
-      !active.some(id => (isPrefix ? id.startsWith(name) : id === name)))
+  const isUnusedGroup = listing.problem ? undefined : unusedGroups(filters, active)
   return { resources: byKind.flat(), problem, read, isUnusedGroup }
 }
 

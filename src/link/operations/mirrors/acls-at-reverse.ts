@@ -1,45 +1,65 @@
-/** A reverse makes this cluster's ACLs the primary's, which would undo every revocation that it lacks. So does a promote. */
+/** A reverse or a promote makes this cluster's ACLs the primary's, which would undo every change that they lack. */
 import { withDeadline } from '../../../core/async/time-limit.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { type Acceptance, accepts } from '../../../core/vocabulary/losses.ts'
 import type { Warning } from '../../../core/vocabulary/warnings.ts'
 import type { OperationContext } from '../../runtime/operation-context.ts'
-import { accessFindings } from '../comparison/read-access.ts'
+import { hasRemotePrimary } from '../../state/records/mirror-phase.ts'
+import { type AccessFindings, accessFindings, locksOut, syncsAcls } from '../comparison/read-access.ts'
 
 type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'clock' | 'undisturbed'>
 
 const SYNC_MS = 5000
 const COMPARISON_MS = 15_000
+const NOT_COMPARED = 'The ACLs of the two clusters could not be compared in time. Try again.'
+
+interface AclRequest extends Acceptance {
+  readonly topics: readonly string[]
+  readonly validateOnly: boolean
+  readonly reverses: boolean
+}
 
 /**
- * Syncs the ACLs once more, and resolves to why the action would still undo a revocation. Never rejects. The comparison
- * of the clusters reports ACLs that cannot be read.
+ * Syncs the ACLs once more, and resolves to why the action would still undo a revocation or lock out a user. Never
+ * rejects. The comparison of the clusters reports ACLs that cannot be read.
  */
-export async function aclBlocker(
-  context: Context,
-  linkId: Uuid,
-  { topics, validateOnly, accept }: Acceptance & { readonly topics: readonly string[]; readonly validateOnly: boolean },
-): Promise<Warning | undefined> {
+export async function aclBlocker(context: Context, linkId: Uuid, request: AclRequest): Promise<Warning | undefined> {
   const { clock, desired } = context
   const runtime = context.runtime(linkId)
-  const task = runtime?.task('AclSync')
-  const mirrors = topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
+  const mirrors = request.topics.flatMap(topic => desired.mirror(linkId, topic) ?? [])
   // The topics of an interrupted request may be read-only on both clusters until the others follow.
   if (mirrors.some(({ state }) => state === 'PENDING_SYNCHRONIZE')) return undefined
-  if (!task?.isConfigured && runtime?.sides().peer?.aclFilters === undefined) return undefined
-  if (task?.isConfigured && !validateOnly) {
-    // A round keeps a DENY while a deposed coordinator may be creating the ALLOW that it limits.
-    await context.undisturbed().catch(() => {})
-    await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
+  if (!runtime || !syncsAcls(runtime.configs, runtime.sides())) return undefined
+  // Revoking access at the source is a normal step of a migration.
+  const isSwitch = request.reverses || runtime.sides().isFormerPrimary
+  const checksRevoked = isSwitch && !accepts(request, 'ACCESS_REVOKED')
+  const checksLost = mirrors.some(hasRemotePrimary) && !accepts(request, 'ACCESS_LOST')
+  const compare = async (): Promise<Warning | undefined> => {
+    if (!checksRevoked && !checksLost) return undefined
+    const found = await withDeadline(clock, COMPARISON_MS, signal =>
+      accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }),
+    ).catch(() => undefined)
+    if (!found) return { code: checksRevoked ? 'ACCESS_REVOKED' : 'ACCESS_LOST', message: NOT_COMPARED }
+    return (checksRevoked ? revocationIn(found) : undefined) ?? (checksLost ? lockoutIn(found) : undefined)
   }
-  if (accepts({ accept }, 'ACCESS_REVOKED')) return undefined
-  const found = await withDeadline(clock, COMPARISON_MS, signal =>
-    accessFindings(context, linkId, mirrors, { signal }),
-  ).catch(() => undefined)
-  const code = 'ACCESS_REVOKED'
-  if (!found) return { code, message: 'The ACLs of the two clusters could not be compared in time. Try again.' }
-  if (!found.revoked.some(one => one.code === code)) return undefined
+  const task = runtime.task('AclSync')
+  if (!task?.isConfigured || request.validateOnly) return await compare()
+  // In a migration, a needless round could copy the DENY with which the operator has just stopped the producers.
+  if (!isSwitch && !(await compare())) return undefined
+  // A round keeps a DENY while a deposed coordinator may be creating the ALLOW that it limits.
+  await context.undisturbed().catch(() => {})
+  await withDeadline(clock, SYNC_MS, () => task.runNow()).catch(() => {})
+  return await compare()
+}
+
+function revocationIn({ revoked }: AccessFindings): Warning | undefined {
   const message =
     'This cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them.'
-  return { code, message }
+  return revoked.some(({ code }) => code === 'ACCESS_REVOKED') ? { code: 'ACCESS_REVOKED', message } : undefined
+}
+
+function lockoutIn({ acls }: AccessFindings): Warning | undefined {
+  const [first, second] = acls.filter(locksOut)
+  const others = second ? ' lockstep drill lists the other losses.' : ''
+  return first && { code: 'ACCESS_LOST', message: first.message + others }
 }

@@ -57,11 +57,11 @@ export async function alterMirrors(
   const polled = isByPattern && work.movesClients ? await leftBehindByPromote(context, link, request) : []
   const selected = selectedTopics(context, link, { selection, more })
   const topics = isByPattern && work.reverses ? withoutReversed(context, link, selected) : selected
-  // Revoking access at the source is a normal step of a migration. A cutover has its own check.
-  const isPromoteBack =
-    request.action === 'promote' && !request.isOfCutover && context.runtime(link.linkId)?.sides().isFormerPrimary
+  // A cutover has its own check.
   const blocker =
-    work.reverses || isPromoteBack ? await aclBlocker(context, link.linkId, { ...request, topics }) : undefined
+    work.movesClients && !request.isOfCutover
+      ? await aclBlocker(context, link.linkId, { ...request, topics, reverses: work.reverses === true })
+      : undefined
   const guardSelection = selectionGuard(context, link.linkId, request)
   const unit = unitOf(context, link, work, { topics, together: request.together === true, guardSelection, request })
   const ofSets = work.movesClients ? splitSetWarnings(context.desired, link.linkId, topics) : []

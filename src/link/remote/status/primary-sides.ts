@@ -46,6 +46,8 @@ export class PrimarySides {
   readonly topics: readonly LinkedTopic[]
   /** The side of everything that belongs to no single topic. */
   readonly ofLink: Side
+  /** The topics that this cluster has deleted as their primary, each with the id of the peer's outdated copy. */
+  readonly deletedHere: ReadonlyMap<string, Uuid>
   readonly #byName: ReadonlyMap<string, LinkedTopic>
 
   constructor(parts: Parts, linkId: Uuid, view: SourceStatusView | undefined) {
@@ -57,7 +59,9 @@ export class PrimarySides {
     this.isPeerUnknown =
       link?.mode === 'BIDIRECTIONAL' && (view?.kind === 'failed' || view?.kind === 'refused') && !contents
     this.peerSelection = parsePublishedFilters(this.peer?.topicFilters, 'topicFilters') ?? []
-    this.topics = linkedTopics(parts, parts.desired.mirrorsOf(linkId), peer?.contents.mirrorsOfLink(linkId) ?? [])
+    const [records, ofPeer] = [parts.desired.mirrorsOf(linkId), peer?.contents.mirrorsOfLink(linkId) ?? []]
+    this.topics = linkedTopics(parts, records, ofPeer)
+    this.deletedHere = deletedAsPrimary(parts, records, ofPeer)
     this.#byName = new Map(this.topics.map(topic => [topic.name, topic]))
     // Before the first mirror exists, the only half that selects topics is about to become the standby.
     const onlyPeerSelects =
@@ -94,6 +98,25 @@ export function sideOf(topics: readonly LinkedTopic[]): Side {
   const current = topics.filter(({ isLeftOver }) => !isLeftOver)
   const [first = 'none', second] = new Set((current.length > 0 ? current : topics).map(({ primary }) => primary))
   return second ? 'both' : first
+}
+
+/**
+ * The peer has followed this cluster in other topics since the stop, so the stop was no test. It has not followed in
+ * these topics, so its copies are from before the stop.
+ */
+function deletedAsPrimary(
+  { destination }: Parts,
+  records: readonly MirrorRecord[],
+  ofPeer: readonly MirrorStatus[],
+): Map<string, Uuid> {
+  const deleted = records.filter(({ state, mirrorTopic }) => state === 'STOPPED' && !destination.topic(mirrorTopic))
+  return new Map(
+    deleted.flatMap(({ mirrorTopic, sourceTopic, sourceTopicId, stateTimeMs }) => {
+      const since = ofPeer.filter(mirror => mirror.stateTimeMs > stateTimeMs)
+      const isOutdated = since.length > 0 && since.every(mirror => mirror.mirrorTopic !== sourceTopic)
+      return isOutdated ? [[mirrorTopic, sourceTopicId]] : []
+    }),
+  )
 }
 
 /** After a failover, each cluster is the primary of its own writable copy until one of the two is restored. */

@@ -13,16 +13,17 @@ export interface SharedSelection {
   readonly inherited: readonly NameFilter[]
   /** The peer still mirrors some of those topics, so a new one has no primary side. */
   readonly isSplit: boolean
+  readonly deletedHere: PrimarySides['deletedHere']
 }
 
-export const UNSHARED: SharedSelection = { isSuspended: false, inherited: [], isSplit: false }
+export const UNSHARED: SharedSelection = { isSuspended: false, inherited: [], isSplit: false, deletedHere: new Map() }
 
 const ENABLE = 'auto.create.mirror.topics.enable'
 
 export function sharedSelection(configs: LinkConfigs, sidesNow: () => PrimarySides): SharedSelection {
   // A topic with a prefix cannot change its direction.
   if (configs.must('link.mode') !== 'BIDIRECTIONAL' || configs.must('cluster.link.prefix') !== '') return UNSHARED
-  const { topics, peerSelection } = sidesNow()
+  const { topics, peerSelection, deletedHere } = sidesNow()
   const isEnabled = configs.must(ENABLE)
   const own = isEnabled ? parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters') : []
   const ofOwn = selectedBy(topics, { filters: own, primary: 'remote', opposite: peerSelection })
@@ -33,6 +34,7 @@ export function sharedSelection(configs: LinkConfigs, sidesNow: () => PrimarySid
     isSuspended: sideOf(ofOwn) === 'local',
     inherited: !isTurnedOff && (peerSide === 'remote' || peerSide === 'both') ? peerSelection : [],
     isSplit: peerSide === 'both',
+    deletedHere,
   }
 }
 

@@ -241,6 +241,18 @@ export function creationConditions({ sourceTopic, mirrorTopic, link, ...facts }:
   ]
 }
 
+/** A switch back must not undo the deletion of a topic. The old copy may have stranded records, so the link keeps it. */
+function unlessDeletedHere({ link, mirrorTopic, atSource }: TopicFacts, ofFilters: Condition[]): Condition[] {
+  const isOldCopy = atSource.kind === 'found' && link.shared.deletedHere.get(mirrorTopic) === atSource.topic.topicId
+  if (!isOldCopy || ofFilters.some(isBlocker)) return ofFilters
+  const deleted = unmet('AUTO_CREATE_ENABLED', 'DELETED_AT_PRIMARY', {
+    detail:
+      'The topic was deleted on this cluster while it was the primary, and the source has an older copy. ' +
+      'Delete that copy too, or create the mirror manually if you still need the topic.',
+  })
+  return ofFilters.map(each => (each.name === deleted.name ? deleted : each))
+}
+
 /** The conditions for auto-creating a mirror. */
 export function autoCreateConditions(facts: TopicFacts): Condition[] {
   const { link, atSource, origin } = facts
@@ -250,7 +262,7 @@ export function autoCreateConditions(facts: TopicFacts): Condition[] {
     ...creationConditions(facts),
     readableAtSource(atSource, facts.readHint),
     ...(link.prefix === '' ? [] : [isOriginal(origin)]),
-    ...filterConditions(facts),
+    ...unlessDeletedHere(facts, filterConditions(facts)),
   ]
 }
 

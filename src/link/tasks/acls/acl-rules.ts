@@ -28,7 +28,7 @@ export interface AclState {
   readonly isCovered: boolean
   /** Its principal is recorded as one of this cluster's nodes, or as the peer's link. */
   readonly isOfLockstep: boolean
-  /** The operator has listed its principal in `acl.sync.site.principals`. */
+  /** The operator has listed its principal in `acl.sync.site.principals`, or the peer's nodes use it. */
   readonly isOfOneSite: boolean
   /** It has disappeared from a source that had none of the link's topics. */
   readonly isLost: boolean

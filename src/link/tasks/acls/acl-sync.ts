@@ -1,7 +1,6 @@
 /** AclSync: reads the ACLs of both clusters, and makes the changes that the rules in `acl-rules.ts` ask for. */
 
 import { isCidr } from '../../../core/cidr.ts'
-import { counted } from '../../../core/counted.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import { coveredBy } from '../../../core/vocabulary/evidence.ts'
 import type { TaskError } from '../../api/statuses.ts'
@@ -21,11 +20,11 @@ import { sideOfAcl } from './acl-direction.ts'
 import { coveringAmong } from './acl-patterns.ts'
 import type { AclRefusals } from './acl-refusals.ts'
 import { narrowingOf, scopedAcls } from './acl-scope.ts'
-import { type AclFacts, type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
+import { type AclVerdict, AclVerdicts, type WithheldChanges } from './acl-verdicts.ts'
 import { type FenceOf, isStandardFenceDeny, obsoleteFenceAllows, withoutFenceAcls } from './fence-acls.ts'
 import { forgetCommon, forgetKept, portions, recordCommon, recordKept } from './known-acls.ts'
 import { linkScope, peerNodesOf } from './link-scope.ts'
-import { hasLostTopics, refutedLosses } from './lost-source.ts'
+import { hasLostTopics, refutedLosses, witnessIds } from './lost-source.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { hasFenceShape, type UnpublishedFences } from './unpublished-fences.ts'
 import { isDeny, isPlaceholder, limits, placeholderOf, sharesResource } from './withheld-acls.ts'
@@ -37,7 +36,7 @@ export interface LastRound {
   readonly here: Set<string>
   /** Those that a deposed coordinator may still be creating. */
   readonly inFlight: ReadonlySet<string>
-  /** The ids of the source topics that had a mirror before the ACLs were read. */
+  /** The `witnessIds` from before the ACLs were read. */
   readonly topicIds: ReadonlySet<Uuid>
 }
 
@@ -81,6 +80,8 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   if (filters.length === 0) return [{ code: 'MISCONFIGURATION_ERROR', message: 'acl.filters selects no ACL' }]
   const before = parts.sides()
   const mirrors = parts.desired.mirrorsOf(parts.linkId).filter(hasRemotePrimary)
+  // A primary deletes nothing, so it needs no evidence.
+  const topicIds = before.isPrimary ? new Set<Uuid>() : await witnessIds(parts, mirrors)
   const there = await source.describeAcls(signal)
   if (there.kind === 'security-disabled') return [disabled('the remote cluster has no authorizer')]
   await forgetKept(parts, await refutedLosses(parts, mirrors, parts.desired.keptAcls(parts.linkId)))
@@ -89,6 +90,8 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const blocks = [...(cutover?.blocks ?? []), ...lateBlocksOf(cutover, parts.clock.nowMs())]
   const unfenced = withoutFenceAcls(withoutWriteBlocks(there.acls, blocks), fenceAtSource)
   const inScope = await scopeOf(parts, unfenced)
+  const seen = new Set([...there.acls, ...inScope].map(aclText))
+  const nodePrincipals = await nodePrincipalsOf(parts, seen)
   const here = await destinationAcls(parts, inScope)
   if (here.kind === 'security-disabled')
     return [disabled(`this cluster ${here.reason ?? 'has no authorizer (authorizer.class.name)'}`)]
@@ -96,10 +99,9 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
   const last = { ...parts.lastRound }
   const isNew = (acl: AclBinding): boolean => !last.there.has(aclText(acl))
   const inFlight = inFlightAcls(parts, present)
-  const seen = new Set([...there.acls, ...inScope].map(aclText))
   Object.assign(parts.lastRound, { there: seen, here: new Set(present), inFlight })
   const sides = parts.sides()
-  const facts = { before, sides, there: there.acls, here, isNew }
+  const facts = { before, sides, there: there.acls, here, isNew, nodePrincipals }
   const verdicts = new AclVerdicts(parts, facts)
   const isHere = (acl: AclBinding): boolean =>
     verdicts.isHere(acl) || (last.here.has(aclText(acl)) && sideOfAcl(sides, acl) === 'both')
@@ -111,15 +113,15 @@ export async function syncAcls(parts: AclSyncParts): Promise<readonly TaskError[
     inScope.filter(acl => isHere(acl) && isOriginal(parts, acl) && !mayBeFence(acl)),
   )
   await forgetSettled(parts, verdicts)
-  const nodePrincipals = await followDeletions(parts, facts, { verdicts, mirrors, last })
-  Object.assign(parts.lastRound, { topicIds: new Set(mirrors.map(({ sourceTopicId }) => sourceTopicId)) })
+  await followDeletions(parts, { verdicts, mirrors, last })
+  Object.assign(parts.lastRound, { topicIds })
   return await reconcile(parts, {
     atSource: inScope.filter(acl => !parts.mayBeUnpublishedFence(acl, isNew(acl))),
     present,
     isIgnored: acl => here.ignoresCidr === true && isCidr(acl.host),
     allowsIfNoAcl: here.allowsIfNoAcl === true,
     // A stop may have been requested while the records were written.
-    verdicts: new AclVerdicts(parts, { ...facts, nodePrincipals, sides: parts.sides() }),
+    verdicts: new AclVerdicts(parts, { ...facts, sides: parts.sides() }),
   })
 }
 
@@ -160,19 +162,14 @@ async function forgetSettled(parts: AclSyncParts, { isThere, isHere }: AclVerdic
 
 /**
  * Looks for evidence that the source has revoked what it lacks. A former primary has the entries that its administrator
- * created, and the link takes one over in order to delete it. Resolves to the nodes' principals, if they were needed.
+ * created, and the link takes one over in order to delete it.
  */
 async function followDeletions(
   parts: AclSyncParts,
-  facts: AclFacts,
   { verdicts, mirrors, last }: { verdicts: AclVerdicts; mirrors: readonly MirrorRecord[]; last: LastRound },
-): Promise<readonly string[]> {
+): Promise<void> {
   const isOpen = ({ fails, rule }: AclVerdict): boolean => rule !== 'lostBySource' && fails === 'ACCESS_REVOKED'
-  const removals = verdicts.removals()
-  const hasOriginals = removals.some(({ rule }) => rule === 'revokedOriginal')
-  const nodePrincipals = hasOriginals ? await nodePrincipalsOf(parts) : []
-  const judged = hasOriginals ? new AclVerdicts(parts, { ...facts, nodePrincipals }).removals() : removals
-  const gone = judged.filter(verdict => isOpen(verdict) || verdict.rule === 'limitsWithheld')
+  const gone = verdicts.removals().filter(verdict => isOpen(verdict) || verdict.rule === 'limitsWithheld')
   const isDue = gone.some(({ action, acl }) => action === 'delete' || last.there.has(aclText(acl)))
   if (isDue && (await hasLostTopics(parts, mirrors, last.topicIds))) {
     await recordKept(
@@ -180,15 +177,20 @@ async function followDeletions(
       gone.map(({ acl }) => acl),
       { isLost: true },
     )
-    return nodePrincipals
+    return
   }
   const revoked = gone.flatMap(({ rule, acl }) => (rule === 'revokedOriginal' && isOriginal(parts, acl) ? acl : []))
   for (const portion of portions(revoked)) await own(parts, portion)
-  return nodePrincipals
 }
 
-async function nodePrincipalsOf({ destination }: AclSyncParts): Promise<readonly string[]> {
-  return (await destination.describeAccess()).ownPrincipals
+/** They cost several requests, and matter only if a former primary may have to delete an administrator's entry. */
+async function nodePrincipalsOf(
+  { desired, destination, linkId, configs }: AclSyncParts,
+  atSource: ReadonlySet<string>,
+): Promise<readonly string[]> {
+  if (configs.must('link.mode') !== 'BIDIRECTIONAL') return []
+  const isMissed = desired.commonAcls(linkId).some(acl => !atSource.has(aclText(acl)))
+  return isMissed ? (await destination.describeAccess()).ownPrincipals : []
 }
 
 /** What the source's entries mean for this cluster. A copy stays in scope, so that a narrower selection revokes nothing. */
@@ -268,7 +270,6 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
   const missing = [...refusedDenies, ...refusedOthers, ...refusedSubstitutes]
   parts.refusals.keep([...missing, ...surplus])
   return [
-    ...lostErrors(parts, listed),
     ...wanted.filter(isIgnored).map(ignoredError),
     ...missing.flatMap(acl => refused(parts, acl, refusalCode)),
     ...except([...withheld], deletions).map(withheldError),
@@ -372,16 +373,6 @@ async function applyDue(
   const { refusals } = parts
   for (const portion of portions(acls.filter(acl => refusals.isDue(acl)))) await change(parts, portion)
   return acls.filter(acl => refusals.messageOf(acl) !== undefined)
-}
-
-/** After a failover, the link only lists these entries. */
-function lostErrors({ sides }: AclSyncParts, changes: readonly AclVerdict[]): TaskError[] {
-  const { length } = changes.filter(({ rule }) => rule === 'lostBySource')
-  if (length === 0 || sides().ofLink === 'local') return []
-  const message =
-    `The source has lost the link's topics, and ${counted(length, 'ACL')} with them. This cluster keeps its ACLs for a failover. ` +
-    'Create them at the source again, or delete the revoked ones here: lockstep acl list --withheld prints the commands.'
-  return [{ code: refusalCode, message }]
 }
 
 const ignoredError = (acl: AclBinding): TaskError => ({

@@ -8,7 +8,7 @@ import { isDeposed, primaryOf, type RoundSides, servesOtherTopics, topicsOf } fr
 import { coveringAmong } from './acl-patterns.ts'
 import { ACL_RULES, type AclRule, type AclRuleName, type AclState, ruleFor } from './acl-rules.ts'
 import { type Narrowing, narrowingOf } from './acl-scope.ts'
-import { linkScope, sitePrincipalsOf } from './link-scope.ts'
+import { linkScope, peerNodesOf, sitePrincipalsOf } from './link-scope.ts'
 import { StoppedMirrorAccess } from './stopped-mirror-access.ts'
 import { stoppedMirrors } from './stopped-mirrors.ts'
 import { isDeny, isPlaceholder, limits } from './withheld-acls.ts'
@@ -105,8 +105,9 @@ export class AclVerdicts {
       ...(facts.nodePrincipals ?? []),
       ...(sides.peer?.users ?? []).map(user => `User:${user}`),
     ])
-    this.#ofOneSite = sitePrincipalsOf(configs, sides)
-    this.narrowed = configs.must('acl.sync.scope') === 'ALL' ? () => undefined : narrowingOf(linkScope(parts, sides))
+    const copiesAll = configs.must('acl.sync.scope') === 'ALL'
+    this.#ofOneSite = new Set([...sitePrincipalsOf(configs, sides), ...(copiesAll ? [] : peerNodesOf(sides))])
+    this.narrowed = copiesAll ? () => undefined : narrowingOf(linkScope(parts, sides))
     this.coveringHere = coveringAmong(here.acls.filter(acl => this.narrowed(acl) && !desired.ownsAcl(linkId, acl)))
     this.#coveringThere = coveringAmong(there.filter(this.narrowed))
     this.#servesOthers = servesOtherTopics(parts, sides, here.acls)

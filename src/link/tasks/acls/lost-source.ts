@@ -13,9 +13,15 @@ interface Reader {
   readonly signal: AbortSignal
 }
 
+/** The ids of the mirrors' source topics. A link without running mirrors takes every topic that the source shows. */
+export async function witnessIds({ source, signal }: Reader, mirrors: readonly MirrorRecord[]): Promise<Set<Uuid>> {
+  if (mirrors.length > 0) return new Set(mirrors.map(({ sourceTopicId }) => sourceTopicId))
+  return new Set((await source.describeTopics('all', signal)).map(({ topicId }) => topicId))
+}
+
 /**
- * True if the source shows none of the mirrors' topics. Call it after the ACLs are read. `earlier` are the source topic
- * ids of the previous round: a topic that was mirrored since then may have been created after the loss.
+ * True if the source shows none of the witnesses. Call it after the ACLs are read. `earlier` are the `witnessIds` of the
+ * previous round: a topic that was mirrored since then may have been created after the loss.
  */
 export async function hasLostTopics(
   { source, signal }: Reader,
@@ -24,7 +30,8 @@ export async function hasLostTopics(
 ): Promise<boolean> {
   const known = mirrors.filter(({ sourceTopicId }) => earlier.has(sourceTopicId))
   const witnesses = known.length > 0 ? known : mirrors
-  if (witnesses.length === 0) return false
+  if (witnesses.length === 0)
+    return earlier.size > 0 && earlier.isDisjointFrom(await witnessIds({ source, signal }, []))
   // A request with names would fail at a source that has also lost the link's permissions.
   const ids = new Map((await source.describeTopics('all', signal)).map(({ name, topicId }) => [name, topicId]))
   return !witnesses.some(({ sourceTopic, sourceTopicId, state }) => {

@@ -91,6 +91,7 @@ const exclusions: ReadonlySet<string> = new Set([
   'SOURCE_IS_MIRROR',
   'AUTO_CREATE_DISABLED',
   'NO_PRIMARY_SIDE',
+  'DELETED_AT_PRIMARY',
   'NOT_INCLUDED',
   'EXCLUDED',
   'LEFT_OUT',

@@ -26,6 +26,7 @@ import {
 } from '../../../link/ports/index.ts'
 import { checkReach } from '../../../link/remote/checks/reach-checks.ts'
 import { groupKinds } from '../../../link/tasks/groups/group-kinds.ts'
+import { mayHaveMembers } from '../../../link/tasks/groups/source-groups.ts'
 import type { PlanRequest } from '../plan-request.ts'
 import { type ClusterScan, orUnknown, scanCluster } from './cluster-scan.ts'
 import { type StreamsScan, scanStreams } from './streams-scan.ts'
@@ -45,6 +46,8 @@ export interface SourceScan extends ClusterScan {
   readonly connectStatus?: readonly string[]
   /** Undefined if the list is incomplete. */
   readonly groups: readonly SourceGroup[] | undefined
+  /** All groups that may have members, selected or not. Undefined if the list is incomplete. */
+  readonly activeGroups?: readonly string[] | undefined
   /** They read the selected topics, and the request neither selects nor excludes them. The plan's link syncs them. */
   readonly addedGroups?: readonly string[]
   /** Why the list of groups is incomplete. */
@@ -141,6 +144,7 @@ export async function scanSource(request: PlanRequest, destinationId: string): P
       leftOut,
       connectStatus,
       groups,
+      activeGroups: groups && listing.groups.flatMap(({ groupId, state }) => (mayHaveMembers(state) ? groupId : [])),
       groupsProblem: listing.problem ? messageOf(listing.problem) : undefined,
       readingGroups,
       transactionalIds: [...new Set(writers.flatMap(found => found?.transactionalIds ?? []))],
