@@ -3,13 +3,15 @@
  * application is locked out after a green switch. It knows the administrators' changes, and what the authorizers allow.
  */
 
-/** `*` stands for every name, and `shop.*` for a prefix. */
+/** `*` stands for every name or user, and `shop.*` for a prefix. */
 export interface Rule {
   readonly user: string
   readonly kind: 'ALLOW' | 'DENY'
   readonly operation: 'READ' | 'WRITE' | 'ALL'
   readonly resource: 'TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID'
   readonly pattern: string
+  /** Default: every host. */
+  readonly host?: string
 }
 
 export interface Permission {
@@ -17,6 +19,8 @@ export interface Permission {
   readonly operation: 'READ' | 'WRITE'
   readonly resource: 'TOPIC' | 'GROUP'
   readonly name: string
+  /** From which the user connects. */
+  readonly host?: string
   /** True if the primary's administrators decide it for both clusters. Otherwise each cluster's own do. */
   readonly isShared: boolean
 }
@@ -41,10 +45,11 @@ export const IN_FLIGHT_MS = 40_000
 const covers = ({ pattern }: Rule, name: string): boolean =>
   pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
 
-function isAllowedBy(rules: readonly Rule[], { user, operation, resource, name }: Permission): boolean {
+function isAllowedBy(rules: readonly Rule[], { user, operation, resource, name, host }: Permission): boolean {
   const matching = rules.filter(
     rule =>
-      rule.user === user &&
+      [user, '*'].includes(rule.user) &&
+      (rule.host === undefined || rule.host === host) &&
       rule.resource === resource &&
       [operation, 'ALL'].includes(rule.operation) &&
       covers(rule, name),
@@ -52,8 +57,8 @@ function isAllowedBy(rules: readonly Rule[], { user, operation, resource, name }
   return matching.length > 0 && matching.every(({ kind }) => kind === 'ALLOW')
 }
 
-const textOf = ({ user, operation, resource, name }: Permission, verb: string): string =>
-  `${user} ${verb} ${operation} ${resource.toLowerCase()} ${name}`
+const textOf = ({ user, operation, resource, name, host }: Permission, verb: string): string =>
+  `${user}${host ? ` from ${host}` : ''} ${verb} ${operation} ${resource.toLowerCase()} ${name}`
 
 class Cluster {
   readonly name: string
@@ -194,9 +199,9 @@ export class AccessLaw {
   }
 
   /** The clusters at which the user reads a topic. */
-  #homesOf({ user }: Permission): Cluster[] {
+  #homesOf(permission: Permission): Cluster[] {
     const reads = (name: string): boolean =>
-      isAllowedBy(this.#policy, { user, operation: 'READ', resource: 'TOPIC', name, isShared: true })
+      isAllowedBy(this.#policy, { ...permission, operation: 'READ', resource: 'TOPIC', name })
     return [...this.#homes].flatMap(([topic, home]) => (reads(topic) ? home : []))
   }
 

@@ -14,7 +14,7 @@ import { pick } from '../../../scenarios/chance.ts'
 import { APPLICATION, aclOf } from '../destination-rules.ts'
 import type { Site, Sites } from '../failback/sites.ts'
 import type { Administration, CarelessPlan } from './plan.ts'
-import { allow, drawUsers, OTHER_TOPICS, RETIRED, type User } from './staff.ts'
+import { allow, drawUsers, HOSTS, OTHER_TOPICS, RETIRED, type User } from './staff.ts'
 
 const NODES = 'lockstep'
 /** The link selects it, and no cluster has it yet. */
@@ -22,11 +22,11 @@ const FUTURE_TOPIC = 'shop.returns'
 
 const tillOf = ({ name }: Site): string => `till-${name}`
 
-function entryOf({ user, kind, operation, resource, pattern }: Rule): AclEntry {
+function entryOf({ user, kind, operation, resource, pattern, host = WILDCARD }: Rule): AclEntry {
   const isPrefix = pattern !== WILDCARD && pattern.endsWith('*')
   const entry = aclOf(user, kind, ['READ', resource, isPrefix ? pattern.slice(0, -1) : pattern])
   const patternType = isPrefix ? AclPattern.PREFIXED : AclPattern.LITERAL
-  return { ...entry, patternType, operation: operation === 'ALL' ? ALL_OPERATIONS : AclOperation[operation] }
+  return { ...entry, host, patternType, operation: operation === 'ALL' ? ALL_OPERATIONS : AclOperation[operation] }
 }
 
 export class Administrators {
@@ -43,17 +43,15 @@ export class Administrators {
   constructor(sites: Sites<CarelessPlan>, plan: Administration, topics: readonly string[]) {
     this.#sites = sites
     this.#plan = plan
-    this.#users = new Set(
-      drawUsers(plan.random).filter(({ name }) => name !== RETIRED.user || topics.includes(RETIRED.topic)),
-    )
+    this.#users = new Set(drawUsers(plan).filter(({ name }) => name !== RETIRED.user || topics.includes(RETIRED.topic)))
     const siteOf = (name: string): Site => sites[name as Site['name']]
     this.law = new AccessLaw({
       clusters: [sites.east.name, sites.west.name],
       topics,
       permissions: this.#permissions(topics),
-      allows(cluster, { user, ...action }) {
+      allows(cluster, { user, host = '127.0.0.1', ...action }) {
         const { authorizer, node } = siteOf(cluster).broker
-        return authorizer.allows(node.controller.image, { principal: `User:${user}`, host: '127.0.0.1' }, action)
+        return authorizer.allows(node.controller.image, { principal: `User:${user}`, host }, action)
       },
       isFenced: (cluster, topic) => !siteOf(cluster).broker.mayWrite(APPLICATION, topic),
       nowMs: () => sites.elapsedMs,
@@ -191,8 +189,13 @@ export class Administrators {
       ...topics.map(name => ({ operation: 'WRITE', resource: 'TOPIC', name }) as const),
       ...groups.map(name => ({ operation: 'READ', resource: 'GROUP', name }) as const),
     ]
-    return [...this.#users.values().map(({ name }) => name), ...tills, 'stranger'].flatMap(user =>
-      actions.map(action => ({ ...action, user, isShared: selected.includes(action.name) && !tills.includes(user) })),
+    const origins = this.#plan.is('hostBound') ? HOSTS.map(host => ({ host })) : [{}]
+    const users = [...this.#users.values().map(({ name }) => name), ...tills, 'stranger'].filter(name => name !== '*')
+    return users.flatMap(user =>
+      actions.flatMap(action => {
+        const isShared = selected.includes(action.name) && !tills.includes(user)
+        return origins.map(origin => ({ ...action, ...origin, user, isShared }))
+      }),
     )
   }
 }

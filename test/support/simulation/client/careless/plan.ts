@@ -50,11 +50,23 @@ const ADMINISTRATION_TRAITS = {
   emptyPrimary: 0.3,
 } as const
 
-type AdministrationTrait = keyof typeof ADMINISTRATION_TRAITS
+/** The shapes of the users' grants. */
+const GRANT_TRAITS = {
+  hostBound: 0.3,
+  /** `User:*` may read a topic. */
+  publicTopic: 0.2,
+} as const
+
+type AdministrationTrait = keyof typeof ADMINISTRATION_TRAITS | keyof typeof GRANT_TRAITS
+
+const drawTraits = <Name extends string>(shares: Readonly<Record<Name, number>>, random: Random): Name[] =>
+  (Object.keys(shares) as Name[]).filter(name => random() < shares[name])
 
 const ADMINISTERED_SHARE = 0.35
 /** With this offset, the kept seeds that have found a fault under the first two laws draw no administrators. */
 const ADMINISTRATION_STREAM = 43_707
+/** With this offset, the kept seeds draw none of the `GRANT_TRAITS`. */
+const GRANT_STREAM = 50_028
 /** Administrators need clusters that deny access without an ACL. */
 const OPENINGS: readonly Trait[] = [
   'eastWithoutAuthorizer',
@@ -68,10 +80,9 @@ export class Administration {
   readonly random: Random
   readonly traits: readonly AdministrationTrait[]
 
-  constructor(random: Random) {
+  constructor(random: Random, ofGrants: Random) {
     this.random = random
-    const names = Object.keys(ADMINISTRATION_TRAITS) as AdministrationTrait[]
-    this.traits = names.filter(name => random() < ADMINISTRATION_TRAITS[name])
+    this.traits = [...drawTraits(ADMINISTRATION_TRAITS, random), ...drawTraits(GRANT_TRAITS, ofGrants)]
   }
 
   is(trait: AdministrationTrait): boolean {
@@ -88,8 +99,9 @@ export class CarelessPlan extends Plan {
   constructor(random: Random, seed: number) {
     super(random)
     const own = seededRandom(seed + ADMINISTRATION_STREAM)
-    this.administration = own() < ADMINISTERED_SHARE ? new Administration(own) : undefined
-    const drawn = (Object.keys(TRAITS) as Trait[]).filter(name => random() < TRAITS[name])
+    this.administration =
+      own() < ADMINISTERED_SHARE ? new Administration(own, seededRandom(seed + GRANT_STREAM)) : undefined
+    const drawn = drawTraits(TRAITS, random)
     this.#traits = new Set(drawn.filter(name => !this.administration || !OPENINGS.includes(name)))
   }
 

@@ -1,7 +1,7 @@
 /** The users of one history with administrators, and the rules that each of them can get. */
-import type { Random } from '../../../../../src/core/async/random.ts'
 import type { Rule } from '../../../careless/access-law.ts'
 import { pick } from '../../../scenarios/chance.ts'
+import type { Administration } from './plan.ts'
 
 /** Both clusters have these topics, and the link selects neither. */
 export const OTHER_TOPICS = ['hr.salaries', 'shopfloor.shifts'] as const
@@ -55,12 +55,24 @@ export const allow = (user: string, [operation, resource, pattern]: Grant): Rule
   pattern,
 })
 
-export function drawUsers(random: Random): User[] {
-  return Object.entries(GRANTS)
+/** With `hostBound`, the grants apply only to the first of these hosts. */
+export const HOSTS = ['10.0.0.1', '10.0.0.2'] as const
+
+/** A DENY for all users would keep the nodes out. */
+const EVERYONE: User = { name: '*', grants: [allow('*', ['READ', 'TOPIC', 'shop.o*'])], deny: undefined }
+
+export function drawUsers(plan: Administration): User[] {
+  const { random } = plan
+  const from = plan.is('hostBound') && { host: HOSTS[0] }
+  const users = Object.entries(GRANTS)
     .filter(() => random() < USER_SHARE)
-    .map(([name, grants]) => {
+    .map(([name, grants]): User => {
       const pattern = pick(['shop.orders', 'shop.orders', 'shop.o*', '*'], random)
       const deny: Rule = { ...allow(name, [pick(['READ', 'ALL'], random), 'TOPIC', pattern]), kind: 'DENY' }
-      return { name, grants: grants.map(grant => allow(name, grant)), deny: name === RETIRED.user ? undefined : deny }
+      const rules = grants.map(grant => ({ ...allow(name, grant), ...from }))
+      return { name, grants: rules, deny: name === RETIRED.user ? undefined : deny }
     })
+  // The public grant would hide from the oracle whether another grant on that topic has arrived.
+  const isPublic = plan.is('publicTopic') && !plan.is('sitePrincipals')
+  return isPublic ? [EVERYONE, ...users.filter(({ name }) => name === RETIRED.user)] : users
 }
