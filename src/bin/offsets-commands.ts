@@ -8,8 +8,8 @@ import { printReport } from '../cli/output.ts'
 import { UsageError } from '../cli/usage-error.ts'
 import { counted } from '../cli/words.ts'
 import { messageOf } from '../core/errors.ts'
-import { EXPORT_FILE_MODE } from '../core/export-modes.ts'
 import { listed } from '../core/listed.ts'
+import { PRIVATE_FILE_MODE } from '../core/private-modes.ts'
 import { mirrorTopicIds } from '../tools/migration/link-states.ts'
 import {
   commitOffsets,
@@ -39,7 +39,7 @@ export const recordOffsetsCommand: CommandAction<RecordOptions> = async (context
       "no topic of the target has the name of a source topic, except mirrors. Set --prefix to MirrorMaker's, such as east.",
     )
   // After the topics are deleted, an earlier file is the only record of the positions.
-  await writeFile(file, `${JSON.stringify(recorded, undefined, 2)}\n`, { flag: 'wx', mode: EXPORT_FILE_MODE }).catch(
+  await writeFile(file, `${JSON.stringify(recorded, undefined, 2)}\n`, { flag: 'wx', mode: PRIVATE_FILE_MODE }).catch(
     error => {
       throw new UsageError(`${file} cannot be created: ${error.code === 'EEXIST' ? 'it exists' : messageOf(error)}`)
     },

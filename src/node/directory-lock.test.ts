@@ -2,7 +2,7 @@
 import { deepStrictEqual, match, rejects, strictEqual } from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -12,6 +12,7 @@ test('a directory is held by one process until it is unlocked', async () => {
   const directory = join(await mkdtemp(join(tmpdir(), 'lockstep-lock-')), 'data')
   try {
     const unlock = await lockDirectory(directory)
+    strictEqual((await stat(directory)).mode & 0o777, 0o700)
     match(await readFile(join(directory, '.lock'), 'utf8'), new RegExp(`^${process.pid} `))
     await rejects(lockDirectory(directory), new RegExp(`in use by process ${process.pid}`))
     await unlock()

@@ -3,6 +3,7 @@ import { closeSync, constants, fstatSync, ftruncateSync, openSync, readFileSync,
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../core/errors.ts'
+import { PRIVATE_DIRECTORY_MODE } from '../core/private-modes.ts'
 import { tryLockFile } from './file-lock.ts'
 
 /**
@@ -10,7 +11,7 @@ import { tryLockFile } from './file-lock.ts'
  * it.
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
-  await mkdir(directory, { recursive: true })
+  await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY_MODE })
   const path = join(directory, '.lock')
   for (;;) {
     // Not a FileHandle: the garbage collector would close it, and so release the lock.

@@ -5,7 +5,7 @@
 import { access, constants, mkdir, open, rename, rm, rmdir, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { ExportFiles } from '../broker/replica/hidden-exports.ts'
-import { EXPORT_DIRECTORY_MODE, EXPORT_FILE_MODE } from '../core/export-modes.ts'
+import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from '../core/private-modes.ts'
 import { checkExportRemoval, type ExportEvidence } from '../core/vocabulary/evidence.ts'
 import type { ExportedTail, TailExports } from '../core/vocabulary/tail-export.ts'
 
@@ -37,11 +37,11 @@ const assertWritable = (directory: string): Promise<void> =>
 /** Under another name until it is whole. */
 async function createFile(path: string, batches: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
   const directory = dirname(path)
-  await mkdir(directory, { recursive: true, mode: EXPORT_DIRECTORY_MODE })
+  await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY_MODE })
   const unfinished = `${path}.part`
   // A file that an interrupted attempt has left would keep its mode.
   await rm(unfinished, { force: true })
-  const file = await open(unfinished, 'w', EXPORT_FILE_MODE)
+  const file = await open(unfinished, 'w', PRIVATE_FILE_MODE)
   try {
     // Unlike `write`, this fails if the disk takes only a part.
     for await (const bytes of batches) await file.appendFile(bytes)

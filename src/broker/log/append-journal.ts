@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { Batcher } from '../../core/async/batcher.ts'
 import { type Clock, repeat, type Timer } from '../../core/async/clock.ts'
 import type { Pending } from '../../core/async/maybe-promise.ts'
+import { PRIVATE_FILE_MODE } from '../../core/private-modes.ts'
 import type { CallingThread } from './calling-thread.ts'
 import { JournalFrames, NO_ENTRY } from './journal-frames.ts'
 import { journalPath } from './journal-replay.ts'
@@ -166,7 +167,7 @@ export class AppendJournal {
     if (end > capacityBytes) return false
     const size = Math.min(capacityBytes, end + RESERVE_BYTES)
     try {
-      this.#descriptor ??= openSync(journalPath(this.#options.directory), 'w', 0o644)
+      this.#descriptor ??= openSync(journalPath(this.#options.directory), 'w', PRIVATE_FILE_MODE)
       this.#write(Buffer.alloc(size - this.#reservedBytes), this.#reservedBytes)
     } catch {
       return false

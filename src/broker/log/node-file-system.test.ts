@@ -1,7 +1,7 @@
 /** The disk behind the FileSystem port: few descriptors, whole writes, atomic replacement. */
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -16,6 +16,17 @@ async function inDirectory(run: (directory: string) => Promise<void>): Promise<v
     await rm(directory, { recursive: true })
   }
 }
+
+test('only the owner can read new files and directories', () =>
+  inDirectory(async directory => {
+    const fs = nodeFileSystem()
+    await fs.createDirectory(`${directory}/orders-0`)
+    const file = await fs.create(`${directory}/orders-0/0.log`)
+    await file.write([Buffer.from('record')], 0)
+    await file.close()
+    const modeOf = async (path: string): Promise<number> => (await stat(join(directory, path))).mode & 0o777
+    deepStrictEqual([await modeOf('orders-0'), await modeOf('orders-0/0.log')], [0o700, 0o600])
+  }))
 
 test('many files share a few descriptors', () =>
   inDirectory(async directory => {

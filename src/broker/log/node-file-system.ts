@@ -4,6 +4,7 @@ import * as promises from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type Clock, systemClock } from '../../core/async/clock.ts'
 import type { Pending } from '../../core/async/maybe-promise.ts'
+import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from '../../core/private-modes.ts'
 import { AppendJournal, HELD_BYTES_MAX, type JournaledFile } from './append-journal.ts'
 import { CallingThread } from './calling-thread.ts'
 import { BLOCK_BYTES, type DirectCalls, DirectWriter } from './direct-writer.ts'
@@ -84,7 +85,7 @@ export function nodeFileSystem(
     rename: (from, to) => promises.rename(from, to),
     remove: path => promises.rm(path, { force: true }),
     async createDirectory(path) {
-      const first = await promises.mkdir(path, { recursive: true })
+      const first = await promises.mkdir(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE })
       if (first === undefined) return
       for (let created = path; created.length >= first.length; created = dirname(created)) {
         await syncDirectory(dirname(created))
@@ -382,7 +383,9 @@ class NodeFile implements LogFile, Reopenable, JournaledFile {
   async #openWithin(flags: number): Promise<number> {
     for (;;) {
       try {
-        return this.#shared.blocking ? fs.openSync(this.path, flags, 0o644) : await openFile(this.path, flags)
+        return this.#shared.blocking
+          ? fs.openSync(this.path, flags, PRIVATE_FILE_MODE)
+          : await openFile(this.path, flags)
       } catch (error) {
         if (systemCode(error) !== 'EMFILE' || !this.#shared.open.closeOne()) throw error
       }
@@ -394,7 +397,7 @@ const DONE = Promise.resolve()
 
 const openFile = (path: string, flags: number): Promise<number> =>
   new Promise((resolve, reject) =>
-    fs.open(path, flags, 0o644, (error, descriptor) => (error ? reject(error) : resolve(descriptor))),
+    fs.open(path, flags, PRIVATE_FILE_MODE, (error, descriptor) => (error ? reject(error) : resolve(descriptor))),
   )
 
 const settle = (start: (done: (error: Error | null) => void) => void): Promise<void> =>

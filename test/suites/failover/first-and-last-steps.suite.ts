@@ -3,7 +3,8 @@
  * migration runs in joined mode. The next runs in client mode, on the clusters that the first has left.
  */
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
 import type { LockstepNode } from '../../support/lockstep-process.ts'
@@ -162,6 +163,7 @@ async function recordOffsets(migration: Migration, firsts: readonly number[]) {
   await commit('slow', 100, 0, 20)
   match(await runRefused(early, 2), /it exists/)
   const report = (await run(record)).replace(/\s+/g, ' ')
+  equal((await stat(join(migration.folder, 'offsets.json'))).mode & 0o777, 0o600)
   match(report, /Recorded 4 groups.*-middle: repeats at most 0 records/)
   match(report, /have offsets at the source too: \S+-middle\./)
   const repeats = new Map([...report.matchAll(/(\S+): repeats at most (\d+)/g)].map(([, id, n]) => [id, Number(n)]))

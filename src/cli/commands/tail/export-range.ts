@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { EXPORT_DIRECTORY_MODE, EXPORT_FILE_MODE } from '../../../core/export-modes.ts'
+import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from '../../../core/private-modes.ts'
 import { type BatchHeader, isControl, isTransactional } from '../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn, bytesOfBatch } from '../../../kafka/protocol/batches/batch-iteration.ts'
 import type { BatchesData } from '../../../rest/schemas/recopy.ts'
@@ -16,8 +16,8 @@ export type FetchBatches = (fromOffset: number, toOffset: number) => Promise<Bat
 /** Also creates the missing parents. With `isNew`, the directory must not exist. */
 export async function createDirectory(path: string, { isNew = false } = {}): Promise<void> {
   const absolute = resolve(path)
-  const first = (await mkdir(dirname(absolute), { recursive: true, mode: EXPORT_DIRECTORY_MODE })) ?? absolute
-  await mkdir(absolute, { recursive: !isNew, mode: EXPORT_DIRECTORY_MODE })
+  const first = (await mkdir(dirname(absolute), { recursive: true, mode: PRIVATE_DIRECTORY_MODE })) ?? absolute
+  await mkdir(absolute, { recursive: !isNew, mode: PRIVATE_DIRECTORY_MODE })
   for (let created = absolute; created.length >= first.length; created = dirname(created))
     await syncDirectory(dirname(created))
 }
@@ -36,7 +36,7 @@ async function writeDurably(
   check?: (unfinished: string) => Promise<void>,
 ): Promise<void> {
   const unfinished = `${path}.part`
-  const file = await open(unfinished, 'wx', EXPORT_FILE_MODE)
+  const file = await open(unfinished, 'wx', PRIVATE_FILE_MODE)
   try {
     try {
       // Unlike `write`, this fails if the disk takes only a part.
