@@ -1,6 +1,7 @@
 # Generated from the Helm chart and deploy/helm/manifests/standalone.yaml (docs/reference/kubernetes.md).
 # One standalone node, for example at an edge site.
-# Its Kafka listener authenticates no client, and the secret key is on the data volume. The chart can change both.
+# Its Kafka listener authenticates no client, so it listens only on loopback. The secret key is on the data volume.
+# The chart can change both.
 # The secret lockstep-tls has the certificate of the REST API (docs/reference/kubernetes.md#without-helm).
 # The secret lockstep-rest has a file "users" (docs/reference/security.md): kubectl create secret generic lockstep-rest --from-file=users
 apiVersion: v1
@@ -16,7 +17,7 @@ data:
     config.providers.env.param.allowlist.pattern=LINK_.*
     config.providers.file.param.allowed.paths=/etc/lockstep-links
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT
-    listeners=PLAINTEXT://0.0.0.0:9092
+    listeners=PLAINTEXT://127.0.0.1:9092
     lockstep.schema.registry.allowed.urls=
     log.dirs=/var/lib/lockstep/data
     node.id=1
@@ -70,7 +71,7 @@ spec:
         app.kubernetes.io/instance: lockstep
         app.kubernetes.io/name: lockstep
       annotations:
-        checksum/config: 79ec4f87fe14abcf334e636e9e61a303a851df0d40e4ab214db65d89018dd1e9
+        checksum/config: 9e783a0702020846571a894deb8790f7e7e5d7fd70bad27847a29631e0b038b6
     spec:
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
@@ -97,7 +98,7 @@ spec:
             - --config
             - /etc/lockstep/server.properties
             - --set
-            - advertised.listeners=PLAINTEXT://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:9092
+            - advertised.listeners=PLAINTEXT://localhost:9092
             - --set
             - rest.advertised.listeners=https://$(POD_NAME).lockstep.$(POD_NAMESPACE).svc.cluster.local:8090
           env:

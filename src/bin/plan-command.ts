@@ -14,7 +14,7 @@ import { shellWord } from '../core/shell-words.ts'
 import { linkNameProblem } from '../link/config/topic-rules.ts'
 import { readCommandConfig } from '../node/command-config.ts'
 import { readPropertiesFile } from '../node/settings.ts'
-import { dependenciesOf, referencedSecurity, storesOf } from '../tools/plan/client-references.ts'
+import { dependenciesOf, identityOf, referencedSecurity, storesOf } from '../tools/plan/client-references.ts'
 import { earlierFiles, earlierNodes, PlanDirectoryError } from '../tools/plan/files/earlier-files.ts'
 import { SIDES, type Side } from '../tools/plan/files/grant-script.ts'
 import { writePlan } from '../tools/plan/files/plan-directory.ts'
@@ -217,6 +217,7 @@ async function withAccess<T>(
   const file = path === undefined ? undefined : resolve(path)
   let security = new Map<string, string>()
   let stores: string[]
+  let identity: ClusterAccess['identity']
   if (file !== undefined && (UNSAFE_PATH.test(file) || statSync(file, { throwIfNoEntry: false })?.isFile() === false))
     throw new UsageError(
       `${flag}: the nodes read secrets from this file, so it must be a regular file without : , { } " or \\ in its path`,
@@ -226,6 +227,7 @@ async function withAccess<T>(
       if (file !== undefined)
         security = referencedSecurity(file, readPropertiesFile(file), await readCommandConfig(file))
       stores = await storesOf(security)
+      identity = await identityOf(security)
     } catch (error) {
       throw new UsageError(`${path}: ${messageOf(error)}`)
     }
@@ -235,6 +237,7 @@ async function withAccess<T>(
       cluster,
       security,
       stores,
+      identity,
       file,
       principal: options[`${side}Principal`],
     })

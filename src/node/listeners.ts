@@ -30,9 +30,9 @@ export interface ListenerSettings {
 
 const ENDPOINT = /^([A-Za-z0-9_-]+):\/\/(\[[0-9a-fA-F:]+\]|[^:/[\]]*):(-?\d{1,5})$/
 
-/** Texts of the three properties as they stand in the file; lists are comma-separated. */
+/** Texts of the listener properties; lists are comma-separated. */
 export interface ListenerTexts {
-  readonly listeners: string | undefined
+  readonly listeners: string
   readonly advertised: string | undefined
   readonly protocolMap: string | undefined
   readonly controllerNames: string | undefined
@@ -45,7 +45,7 @@ export interface ListenerTexts {
 export function parseListeners(texts: ListenerTexts, problems: string[]): ListenerSettings {
   const controllers = new Set(itemsOf(texts.controllerNames).map(name => name.toUpperCase()))
   const protocols = protocolMap(texts.protocolMap, problems)
-  const listen = itemsOf(texts.listeners ?? 'PLAINTEXT://:9092')
+  const listen = itemsOf(texts.listeners)
     .flatMap(text => parseEndpoint('listeners', text, problems))
     .filter(endpoint => !controllers.has(endpoint.name))
     .map(endpoint => ({ ...endpoint, protocol: protocolOf(endpoint.name, protocols, problems) }))

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { describeBrokerConfigs } from '../broker/metadata/config-resolution.ts'
 import { checkStore } from '../kafka/client/security/link-access.ts'
+import { resolveProperties } from '../kafka/client/security/resolved-properties.ts'
 import { resolveReferences } from '../kafka/client/security/secret-references.ts'
 import { readCommandConfig } from './command-config.ts'
 import { loadSettings } from './load-settings.ts'
@@ -100,6 +101,37 @@ test('without allow-lists, a link can refer to no file and no variable', async (
   await rejects(resolveReferences(ref('env:ID'), linkAccess, environment), /allowlist.pattern. Add the variable/)
   await rejects(resolveReferences(ref(`file:${whole}`), linkAccess), /allowed.paths. Add the file/)
   await rejects(checkStore(linkAccess, 'ssl.truststore.location', whole), /allowed.paths. Add the file/)
+})
+
+test("a link can use the node's own AWS or Kerberos identity only if the node allows that identity", async () => {
+  const iam = { 'sasl.mechanism': 'aws_msk_iam' }
+  const kerberos = { 'sasl.mechanism': 'GSSAPI' }
+  const handler = { 'sasl.login.callback.handler.class': 'a.IAMOAuthBearerLoginCallbackHandler' }
+  const keys = 'awsRoleAccessKeyId="made-up" awsRoleSecretAccessKey="made-up"'
+  const rows: [properties: Record<string, string>, options: string, identity?: string][] = [
+    [iam, '', 'aws'],
+    [iam, 'awsRoleArn="role"', 'aws'],
+    [iam, 'awsRoleArn="role" awsRoleAccessKeyId="" awsRoleSecretAccessKey=""', 'aws'],
+    [iam, keys, 'aws'],
+    [iam, `awsProfileName="a" awsRoleArn="role" ${keys}`, 'aws'],
+    [iam, `awsRoleArn="role" ${keys}`],
+    [{ 'sasl.mechanism': 'OAUTHBEARER', ...handler }, '', 'aws'],
+    [{ 'sasl.mechanism': 'OAUTHBEARER' }, ''],
+    [kerberos, 'useTicketCache=true', 'kerberos'],
+    [kerberos, `useTicketCache=true useKeyTab=true keyTab="${whole}"`, 'kerberos'],
+    [kerberos, `useTicketCache=true useKeyTab=true keyTab="${whole}" principal="a"`],
+    [kerberos, `useTicketCache=true ticketCache="${whole}"`],
+  ]
+  for (const allowed of [undefined, 'aws', 'kerberos']) {
+    const list = allowed && { 'lockstep.link.allowed.identities': allowed }
+    const { linkAccess } = (await load({ 'config.providers.file.param.allowed.paths': folder, ...list })).settings
+    for (const [properties, options, identity] of rows) {
+      const given = new Map(Object.entries({ ...properties, 'sasl.jaas.config': `M required ${options};` }))
+      const resolving = resolveProperties(given, linkAccess)
+      if (identity === undefined || identity === allowed) await resolving
+      else await rejects(resolving, new RegExp(`allowed.identities. Add ${identity} to`), options)
+    }
+  }
 })
 
 test('shell syntax gives a warning', async () => {

@@ -18,10 +18,12 @@ function problemsOf(entries: Record<string, string>): readonly string[] {
   return []
 }
 
-test('an empty file gives a standalone node on 9092 with REST on loopback', () => {
+test('an empty file gives a standalone node with both listeners on loopback', () => {
   const settings = settingsOf({})
   strictEqual(settings.nodeId, 1)
-  deepStrictEqual(settings.listeners.listen, [{ name: 'PLAINTEXT', host: '', port: 9092, protocol: 'PLAINTEXT' }])
+  deepStrictEqual(settings.listeners.listen, [
+    { name: 'PLAINTEXT', host: '127.0.0.1', port: 9092, protocol: 'PLAINTEXT' },
+  ])
   const { endpoint, ...rest } = settings.rest
   deepStrictEqual(endpoint, { name: 'REST', host: '127.0.0.1', port: 8090, protocol: 'PLAINTEXT' })
   deepStrictEqual(rest, {
@@ -90,6 +92,20 @@ test('a standalone node cannot keep only tails', () => {
   deepStrictEqual(problemsOf({ 'lockstep.log.local.max.bytes': '1073741824' }), [
     'lockstep.log.local.max.bytes needs Kafka brokers that keep the older records: remove it, or join a cluster',
   ])
+})
+
+test('without listeners, only a joined node listens on all interfaces', () => {
+  const advertised = { 'advertised.listeners': 'PLAINTEXT://a.example.org:9092' }
+  match(settingsOf(advertised).warnings.join(), /listeners is not set, so the node listens only on loopback/)
+  const { listeners, warnings } = settingsOf({
+    ...advertised,
+    'process.roles': 'broker',
+    'node.id': '1001',
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.bootstrap.servers': 'a:9093',
+    'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT',
+  })
+  deepStrictEqual([listeners.listen[0]?.host, warnings], ['', []])
 })
 
 test('a node that joins listens where the other brokers look for it', () => {

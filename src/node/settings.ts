@@ -83,7 +83,7 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
   const client = clientModeSettings(properties, own, { problems, warnings })
   if (!client) warnings.push(...ignored)
   if (configFile !== undefined && properties.size === 0)
-    warnings.push(`${configFile} has no properties, so the node listens on all interfaces without authentication`)
+    warnings.push(`${configFile} has no properties, so the node runs standalone with the default settings`)
   const quoted = [...properties].flatMap(([name, value]) => (/^(["']).*\1$/.test(value) ? name : []))
   if (quoted.length > 0) warnings.push(`in a properties file, quotes are part of the value: ${quoted.join(', ')}`)
   checkKafkaValues(properties, problems)
@@ -103,6 +103,8 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
   )
   const dataDirectory = directoryOf(properties, problems)
   const joined = !client && isBrokerOnly(properties, problems) ? joinedSettings(properties, problems) : undefined
+  if (!joined && properties.has('advertised.listeners') && !properties.has('listeners'))
+    warnings.push('listeners is not set, so the node listens only on loopback. Set it to serve other hosts')
   const kafka = kafkaProperties(properties)
   const settings: NodeSettings = {
     nodeId: Number(properties.get('node.id') ?? properties.get('broker.id') ?? 1),
@@ -110,7 +112,8 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     clusterId: own('cluster.id') as Uuid | undefined,
     listeners: parseListeners(
       {
-        listeners: properties.get('listeners'),
+        // The default listener authenticates no client. Only a joined node needs it on the network, for the brokers.
+        listeners: properties.get('listeners') ?? (joined ? 'PLAINTEXT://:9092' : 'PLAINTEXT://127.0.0.1:9092'),
         advertised: properties.get('advertised.listeners'),
         protocolMap: properties.get('listener.security.protocol.map'),
         controllerNames: properties.get('controller.listener.names'),
@@ -134,6 +137,7 @@ export function parseSettings(properties: ReadonlyMap<string, string>, configFil
     linkAccess: {
       allowedPaths: own('config.providers.file.param.allowed.paths') ?? [],
       allowedVariables: own('config.providers.env.param.allowlist.pattern') ?? '',
+      allowedIdentities: own('lockstep.link.allowed.identities') ?? [],
       allowedUrls: own('org.apache.kafka.sasl.oauthbearer.allowed.urls'),
       allowedRegistryUrls: own('lockstep.schema.registry.allowed.urls'),
       allowedAssertionFiles: own('org.apache.kafka.sasl.oauthbearer.allowed.files'),

@@ -17,6 +17,11 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+standalone:
+  # False: a listener without SASL or required client certificates listens only on the pod's loopback address,
+  # which `kubectl port-forward` reaches. True opens it to every client that can reach the pod.
+  allowAnonymous: false
+
 joined:
   replicas: 2
   # The pod index is appended, so the nodes are brokers 1000, 1001 and so on. Do not change it after the first start.

@@ -50,7 +50,7 @@ export const appliedProperties: Readonly<Record<string, string>> = {
     'How long startup waits for the controllers and for the previous session to expire (joined mode).',
   'inter.broker.listener.name': 'Listener for traffic between brokers (joined mode).',
   'listener.security.protocol.map': 'Security protocol of each listener name.',
-  listeners: 'Names, hosts and ports to listen on.',
+  listeners: 'Names, hosts and ports to listen on. The default of a standalone node has the host 127.0.0.1.',
   'log.cleaner.backoff.ms': 'How long the log cleaner waits when no log needs cleaning.',
   'log.cleaner.dedupe.buffer.size': 'Total memory for the offset maps of all cleaner threads.',
   'log.cleaner.enable': 'Enables compaction of topics with cleanup.policy=compact.',

@@ -112,6 +112,10 @@ test('--check reports what the operator must still copy, and brokers that disagr
   )
   deepEqual(fileDifferences(fileOf(secured), 'IN', [first]), [])
   const own = { 'authorizer.class.name': STANDARD_AUTHORIZER_CLASS }
+  const withoutSuperUsers = await readBrokerFile(await kafkaBroker(t, own), 1)
+  deepEqual(fileDifferences(fileOf(secured), 'PLAINTEXT', [withoutSuperUsers]), [
+    'super.users is set here but not on broker 1: remove it',
+  ])
   const second = { ...first, brokerId: 2, shared: new Map([...first.shared, ['num.partitions', '4']]) }
   deepEqual(fileDifferences(fileOf(own), 'OUT', [first, second]), [
     'super.users is set on broker 1 but not here: copy it',

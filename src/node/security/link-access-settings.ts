@@ -1,7 +1,8 @@
-/** The node properties that limit what links may read and call. They have the names of Kafka's allow-lists. */
+/** The node properties that limit what links may read and call. Where Kafka has such a list, they have its name. */
 import { isAbsolute } from 'node:path'
 import { type ConfigRow, listRow, stringRow } from '../../core/config-rows.ts'
 import { messageOf } from '../../core/errors.ts'
+import { NODE_IDENTITIES } from '../../kafka/client/security/link-access.ts'
 
 const pathsRow = (doc: string): ConfigRow<readonly string[]> =>
   listRow({
@@ -21,6 +22,16 @@ export const linkAccessProperties = {
       'Regular expression for the whole names of the environment variables that link properties may read. ' +
       'Not set: none.',
     check: patternProblem,
+  }),
+  'lockstep.link.allowed.identities': listRow({
+    mutable: false,
+    doc:
+      "The node's own identities with which links may authenticate: aws (its variables, profiles and role) and " +
+      'kerberos (its default ticket cache). Not set: none.',
+    check: names =>
+      names.every(name => NODE_IDENTITIES.some(known => known === name))
+        ? undefined
+        : `must list ${NODE_IDENTITIES.join(' or ')}`,
   }),
   'org.apache.kafka.sasl.oauthbearer.allowed.urls': listRow({
     mutable: false,

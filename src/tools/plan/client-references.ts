@@ -3,6 +3,9 @@ import { resolve } from 'node:path'
 import { formatJaas, parseJaas } from '../../core/jaas.ts'
 import { keyOf, translateProperties } from '../../kafka/client/properties/client-properties.ts'
 import { clientSchema } from '../../kafka/client/properties/parse-client-properties.ts'
+import type { NodeIdentity } from '../../kafka/client/security/link-access.ts'
+import { resolveProperties } from '../../kafka/client/security/resolved-properties.ts'
+import { nodeIdentityOf } from '../../kafka/client/security/sasl-mechanism.ts'
 import { REFERENCE, resolveReferences } from '../../kafka/client/security/secret-references.ts'
 import { PUBLIC_OPTION } from '../../link/config/declared-configs.ts'
 
@@ -84,3 +87,9 @@ export async function storesOf(properties: Properties): Promise<string[]> {
     .map(([, path]) => path.trim().replace(/^FILE:/, ''))
     .filter(path => path.startsWith('/'))
 }
+
+/** The identity of its node that a link with these properties needs. Rejects if a reference cannot be resolved. */
+export const identityOf = async (properties: Properties): Promise<NodeIdentity | undefined> =>
+  nodeIdentityOf(
+    (await resolveProperties(new Map([...properties].filter(([name]) => name.startsWith('sasl.'))), {})).texts,
+  )

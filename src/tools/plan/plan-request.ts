@@ -1,4 +1,5 @@
 /** What `lockstep plan` is asked for. */
+import type { NodeIdentity } from '../../kafka/client/security/link-access.ts'
 import { isLoopback } from '../../node/own-properties.ts'
 import type { HostCluster } from '../host-cluster/host-cluster.ts'
 
@@ -13,6 +14,8 @@ export interface ClusterAccess {
   readonly security: ReadonlyMap<string, string>
   /** The key stores, trust stores and keytabs that `security` names, also through its references. */
   readonly stores?: readonly string[]
+  /** Set if `security` takes its credentials from the host. */
+  readonly identity?: NodeIdentity | undefined
   /** The absolute path of the client file. */
   readonly file: string | undefined
   /** The client's principal, if the operator has stated it. */

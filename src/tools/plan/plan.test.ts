@@ -5,10 +5,11 @@ import { test } from 'node:test'
 import { grantOptions } from '../../core/grant-options.ts'
 import { applicationsOf } from './applications.ts'
 import { chooseMode, modeInUse, workingMode } from './choose-mode.ts'
-import { dependenciesOf, referencedSecurity, storesOf } from './client-references.ts'
+import { dependenciesOf, identityOf, referencedSecurity, storesOf } from './client-references.ts'
 import { estimate } from './estimates.ts'
 import { earlierNodes } from './files/earlier-files.ts'
-import { linkAllowLists, propertiesText } from './files/node-properties.ts'
+import { helmValues } from './files/helm-values.ts'
+import { linkAllowLists, nodeProperties, propertiesText } from './files/node-properties.ts'
 import { chooseNodeIds, joinedNodes } from './node-ids.ts'
 import type { ClusterScan } from './scan/cluster-scan.ts'
 import type { TopicInventory } from './scan/topic-inventory.ts'
@@ -193,6 +194,32 @@ test("the nodes' allow-list has the stores inside a JAAS config that the plan on
   ])
   const [paths] = linkAllowLists(security, await storesOf(security))
   deepStrictEqual(paths, ['config.providers.file.param.allowed.paths', '/etc/ca.jks,/etc/idp.pem,/run/cc'])
+})
+
+test("the node files and the chart's values allow the node's identity only if the link needs it", async () => {
+  const name = 'lockstep.link.allowed.identities'
+  for (const [mechanism, options, expected] of [
+    ['AWS_MSK_IAM', '', 'aws'],
+    ['GSSAPI', 'useTicketCache=true', 'kerberos'],
+    ['PLAIN', 'username="a"', undefined],
+  ] as const) {
+    const security = new Map([
+      ['sasl.mechanism', mechanism],
+      ['sasl.jaas.config', `M required ${options};`],
+    ])
+    const node = { host: '127.0.0.1', restPort: 8090 }
+    const plan = {
+      request: { link: 'west', selection: new Map(), nodes: [node] },
+      place: { directory: '/plan', user: 'lockstep' },
+      choice: { mode: 'standalone' },
+      source: { access: { security, identity: await identityOf(security) }, selected: [] },
+      estimates: {},
+      nodes: [node],
+      nodeIds: [1],
+    } as unknown as Parameters<typeof helmValues>[0]
+    const { config } = helmValues(plan).values as { config: Record<string, string> }
+    deepStrictEqual([nodeProperties(plan, node).get(name), config[name]], [expected, expected])
+  }
 })
 
 test("a cluster's names stay text in a script and in a properties file", () => {

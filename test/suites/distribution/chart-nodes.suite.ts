@@ -1,5 +1,5 @@
 /**
- * Real nodes, started from what the Helm chart renders. Records pass from the released standalone manifest through a
+ * Real nodes, started from what the Helm chart renders. Records pass from an open standalone release through a
  * secured standalone release to a secured joined release, over links that the chart's Job applies.
  */
 import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
@@ -25,6 +25,7 @@ import { skipWithout } from '../../support/requirements.ts'
 import { ADMIN, Credentials } from '../../support/security/credentials.ts'
 
 const PLAIN_NODE = 'lockstep-0.lockstep.plain.svc.cluster.local:9092'
+const RELEASED_NODE = PLAIN_NODE.replace('plain', 'released')
 const EDGE_NODE = 'edge-0.example.test:9094'
 const RECORDS = 'one\ntwo\nthree\n'
 const KEY_IN_VOLUME = 'data/lockstep-secret.key'
@@ -146,19 +147,27 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
     }
   }
 
-  test('the released standalone manifest starts a node that keeps its key in the data volume', async () => {
+  test('the released standalone manifest starts a node that keeps its key in the data volume, and serves no other pod', async () => {
     const manifests = releasedManifests('standalone')
     const command = blocksOf('docs/reference/kubernetes.md').find(({ text }) => text.startsWith('openssl req'))
-    const script = command?.text.replace(/^kubectl.*/m, '').replace('NAMESPACE', 'plain') ?? 'false'
+    const script = command?.text.replace(/^kubectl.*/m, '').replace('NAMESPACE', 'released') ?? 'false'
     strictEqual((await runTool('sh', ['-c', script], { cwd: files.file('.') })).status, 0)
     const [key = '', certificate = ''] = ['tls.key', 'tls.crt'].map(name => readFileSync(files.file(name), 'utf8'))
     const tls = { 'tls.key': key, 'tls.crt': certificate, 'ca.crt': certificate }
     const own = { ...secrets, 'lockstep-rest': { users }, 'lockstep-tls': tls }
-    const [node] = await pods.start({ namespace: 'plain', manifests, secrets: own })
+    const [node] = await pods.start({ namespace: 'released', manifests, secrets: own })
     ok(node && existsSync(join(node.claim, KEY_IN_VOLUME)))
-    const job = { namespace: 'plain', manifests: releasedManifests('apply-job'), secrets: own }
+    const job = { namespace: 'released', manifests: releasedManifests('apply-job'), secrets: own }
     const created = await pods.runJob(job, ['topic', 'create', 'orders'])
     strictEqual(created.status, 0, created.stderr)
+    const refused = await runTool(...inside.wrap('kcat', ['-b', RELEASED_NODE, '-L', '-m', '1']))
+    match(refused.stderr, /Connection refused/)
+    await node.process.stop()
+  })
+
+  test('a standalone release that allows anonymous clients serves other pods', async () => {
+    const manifests = renderChart<Manifest>({ namespace: 'plain', values: { standalone: { allowAnonymous: true } } })
+    await pods.start({ namespace: 'plain', manifests, secrets })
     const produce = inside.wrap('kcat', ['-b', PLAIN_NODE, '-P', '-t', 'orders', '-p', '0'])
     const { status, stderr } = await runTool(...produce, { input: RECORDS })
     strictEqual(status, 0, stderr)

@@ -79,6 +79,10 @@ const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ listeners: [{ ...plain, port: 8090 }] }, /port 8090 is used twice/],
   [{ listeners: [plain, { ...plain, port: 9093 }] }, /name is reserved or used twice/],
   [{ listeners: [{ ...plain, external: { type: 'NodePort', host: 'a' } }] }, /set external.nodePort/],
+  [
+    { listeners: [{ ...plain, external: { type: 'LoadBalancer', host: 'a' } }] },
+    /external, but authenticates no client/,
+  ],
   [{ rest: { existingSecret: '' } }, /the REST API needs/],
   [{ config: { 'log.dirs': '/tmp' } }, /config cannot set log.dirs/],
   [{ config: { 'ssl.key.password': 'literal' } }, /would be stored in a ConfigMap/],
@@ -98,6 +102,30 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
   test('no released manifest contains a key or uses HTTP', () => {
     for (const name of ['standalone', 'joined', 'apply-job'])
       doesNotMatch(JSON.stringify(releasedManifests(name)), /"kind":"Secret"|http:\/\//)
+  })
+
+  test('a standalone listener that authenticates no client stays on loopback, unless the values allow more', () => {
+    const ssl = { listeners: [{ ...plain, protocol: 'SSL' }] }
+    const mutual = { 'ssl.client.auth': 'required' }
+    const rows: [values: object, host: string][] = [
+      [{}, '127.0.0.1'],
+      // After helm upgrade --reuse-values, the value is missing.
+      [{ standalone: null }, '127.0.0.1'],
+      [{ standalone: { allowAnonymous: true } }, '0.0.0.0'],
+      [{ config: mutual }, '127.0.0.1'],
+      [ssl, '127.0.0.1'],
+      [{ ...ssl, config: mutual }, '0.0.0.0'],
+      [{ ...ssl, config: { ...mutual, 'listener.name.plaintext.ssl.client.auth': 'requested' } }, '127.0.0.1'],
+      [{ listeners: [{ ...plain, protocol: 'SASL_SSL', saslMechanisms: ['SCRAM-SHA-512'] }] }, '0.0.0.0'],
+    ]
+    for (const [values, host] of rows) {
+      const manifests = render(values)
+      strictEqual(nodePropertyOf(manifests, 'listeners'), `PLAINTEXT://${host}:9092`, JSON.stringify(values))
+      const [{ args }] = workloadOf(manifests).template.spec.containers
+      strictEqual(args.includes('advertised.listeners=PLAINTEXT://localhost:9092'), host === '127.0.0.1')
+    }
+    strictEqual(nodePropertyOf(releasedManifests('standalone'), 'listeners'), 'PLAINTEXT://127.0.0.1:9092')
+    match(read('deploy/server.properties'), /^listeners=PLAINTEXT:\/\/127\.0\.0\.1:9092$/m)
   })
 
   test('by default, everything that reaches the REST API uses a generated certificate', () => {

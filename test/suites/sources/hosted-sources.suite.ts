@@ -62,7 +62,7 @@ before(async () => {
         'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,MSK:PLAINTEXT,LIMITED:PLAINTEXT',
       },
     }),
-    startDestination(chosenDestination()),
+    startDestination(chosenDestination(), { 'lockstep.link.allowed.identities': 'aws' }),
     JavaDriver.start({ version: '4.3.1' }),
   ])
   links = new ClientFileLinks(

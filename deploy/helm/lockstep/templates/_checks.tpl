@@ -46,6 +46,9 @@
     {{- if ne (eq .type "NodePort") (hasKey . "nodePort") }}
       {{- fail (printf "listener %s: set external.nodePort if and only if external.type is NodePort" $listener.name) }}
     {{- end }}
+    {{- if include "lockstep.isLoopback" (list $values $listener) }}
+      {{- fail (printf "listener %s is external, but authenticates no client; use SASL, require client certificates, or set standalone.allowAnonymous" $listener.name) }}
+    {{- end }}
     {{- $distinct := eq .type "NodePort" | ternary "nodePort" "host" }}
     {{- if and (gt (int (include "lockstep.replicas" $)) 1) (not (contains "{index}" (toString (get . $distinct)))) }}
       {{- fail (printf "listener %s: external.%s must contain {index}, because each node needs its own address" $listener.name $distinct) }}

@@ -40,11 +40,22 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 kafka{{ if first . }}-{{ int (last .).port }}{{ end }}
 {{- end }}
 
+{{/* Takes the values and a listener. Not empty if the listener stays on loopback, because it authenticates no client. */}}
+{{- define "lockstep.isLoopback" -}}
+{{- $values := first . }}
+{{- with last . }}
+{{- $clientAuth := get $values.config (printf "listener.name.%s.ssl.client.auth" (lower .name)) | default (get $values.config "ssl.client.auth") }}
+{{- $authenticates := or (hasPrefix "SASL_" .protocol) (and (eq .protocol "SSL") (eq (toString $clientAuth) "required")) }}
+{{- if and (eq $values.mode "standalone") (not $authenticates) (not ($values.standalone).allowAnonymous) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "lockstep.advertisedListeners" -}}
 {{- $index := eq .Values.mode "standalone" | ternary "0" "$(POD_INDEX)" }}
 {{- $all := list }}
 {{- range .Values.listeners }}
   {{- $host := print "$(POD_NAME)." (include "lockstep.domain" $) }}
+  {{- if include "lockstep.isLoopback" (list $.Values .) }}{{ $host = "localhost" }}{{ end }}
   {{- $port := int .port }}
   {{- with .external }}
     {{- $host = .host }}

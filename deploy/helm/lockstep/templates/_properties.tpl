@@ -34,7 +34,8 @@
 {{- $addresses := list }}
 {{- $protocols := list }}
 {{- range .Values.listeners }}
-{{- $addresses = append $addresses (printf "%s://0.0.0.0:%d" .name (int .port)) }}
+{{- $host := empty (include "lockstep.isLoopback" (list $.Values .)) | ternary "0.0.0.0" "127.0.0.1" }}
+{{- $addresses = append $addresses (printf "%s://%s:%d" .name $host (int .port)) }}
 {{- $protocols = append $protocols (print .name ":" .protocol) }}
 {{- if .saslMechanisms }}
 listener.name.{{ lower .name }}.sasl.enabled.mechanisms: {{ join "," .saslMechanisms }}

@@ -1,19 +1,24 @@
 /**
- * Which files, environment variables and token URLs the properties of a link may name. Whatever a link reads can be
- * sent to a server that its creator chose, so this is checked for every connection.
+ * Which files, environment variables, token URLs and identities of the node a link may use. Whatever a link reads can
+ * be sent to a server that its creator chose, so this is checked for every connection.
  */
 import { realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
+/** Credentials that a mechanism finds in the node's environment, although no property names them. */
+export const NODE_IDENTITIES = ['aws', 'kerberos'] as const
+export type NodeIdentity = (typeof NODE_IDENTITIES)[number]
+
 /**
  * An empty allow-list allows nothing, and an undefined one allows everything. The node's settings always define the lists
- * of paths and variables for links. The node's own clients and the commands run without them.
+ * of paths, variables and identities for links. The node's own clients and the commands run without them.
  */
 export interface LinkAccess {
   readonly allowedPaths?: readonly string[] | undefined
   /** A regular expression that must match the whole name. */
   readonly allowedVariables?: string | undefined
+  readonly allowedIdentities?: readonly string[] | undefined
   readonly allowedUrls?: readonly string[] | undefined
   readonly allowedRegistryUrls?: readonly string[] | undefined
   readonly allowedAssertionFiles?: readonly string[] | undefined
@@ -46,6 +51,12 @@ export function checkVariable({ allowedVariables, nodeVariables }: LinkAccess, s
     throw new LinkAccessError(subject, "names one of the node's own secrets, which links may never read")
   if (allowedVariables !== undefined && !new RegExp(`^(?:${allowedVariables})$`).test(name))
     throw notListed(subject, 'config.providers.env.param.allowlist.pattern', "the variable's name")
+}
+
+/** A server that receives an AWS signature can replay it, and a link can read whatever the identity may read. */
+export function checkIdentity({ allowedIdentities }: LinkAccess, identity: NodeIdentity | undefined): void {
+  if (identity && allowedIdentities && !allowedIdentities.includes(identity))
+    throw notListed(`the node's own identity "${identity}"`, 'lockstep.link.allowed.identities', identity)
 }
 
 /** The node writes no such file, so one in its data directory was put there for a link. */

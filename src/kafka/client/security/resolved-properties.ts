@@ -1,7 +1,8 @@
 /** A link's security properties with their references resolved, and the means to keep those values out of errors. */
 import { messageOf } from '../../../core/errors.ts'
 import { parseJaas } from '../../../core/jaas.ts'
-import { checkAssertionFile, checkStore, checkTokenUrl, type LinkAccess } from './link-access.ts'
+import { checkAssertionFile, checkIdentity, checkStore, checkTokenUrl, type LinkAccess } from './link-access.ts'
+import { nodeIdentityOf } from './sasl-mechanism.ts'
 import { resolveReferences } from './secret-references.ts'
 
 export interface ResolvedProperties {
@@ -21,7 +22,7 @@ const CREDENTIAL = /(password|passphrase|secret|username|client\.?id|keystore\.k
 const NEVER_EMPTY =
   /^ssl\.(endpoint\.identification\.algorithm|truststore\.location|cipher\.suites|enabled\.protocols)$/
 
-/** Rejects if a reference, file or URL is not allowed, or a reference cannot be resolved. The error is safe to show. */
+/** Rejects if a reference, file, URL or identity is not allowed, or a reference cannot be resolved. The error is safe to show. */
 export async function resolveProperties(
   given: ReadonlyMap<string, string>,
   access: LinkAccess,
@@ -43,6 +44,7 @@ export async function resolveProperties(
       if (!CREDENTIAL.test(setting)) opaque.add(name)
     }
   }
+  checkIdentity(access, nodeIdentityOf(texts))
   const longestFirst = hidden.filter(value => value !== '').sort((a, b) => b.length - a.length)
   const redact = (message: string): string =>
     longestFirst.reduce((text, value) => text.replaceAll(value, '[hidden]'), message)

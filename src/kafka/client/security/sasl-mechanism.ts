@@ -7,8 +7,10 @@ import { usesDelegationToken } from '../../../core/jaas-options.ts'
 import type { ClientMechanism } from '../../network/sasl/client-exchange.ts'
 import { oauthBearerClient, plainClient, scramClient } from '../../network/sasl/client-mechanisms.ts'
 import { isScram } from '../../network/sasl/scram.ts'
+import { hasOwnKeys } from './aws/aws-credentials.ts'
 import { mskIamClient, mskIamTokens } from './aws/msk-iam.ts'
-import { gssapiClient } from './kerberos/gssapi-client.ts'
+import { gssapiClient, usesDefaultCache } from './kerberos/gssapi-client.ts'
+import type { NodeIdentity } from './link-access.ts'
 import { tokenSource } from './oauth/token-source.ts'
 import type { SaslSettings } from './sasl-settings.ts'
 
@@ -31,6 +33,15 @@ export function mechanismOf(properties: SaslSettings['properties'], clock: Clock
   if (name === 'PLAIN') return plainClient({ user, password })
   if (isScram(name)) return scramClient(name, { user, password, isToken: usesDelegationToken(options) })
   throw new Error(`sasl.mechanism ${name} is not supported`)
+}
+
+/** Undefined if the properties hold or name all credentials. Their references must be resolved. */
+export function nodeIdentityOf(properties: SaslSettings['properties']): NodeIdentity | undefined {
+  const name = properties['sasl.mechanism']?.toUpperCase()
+  const options = jaasOptions(properties['sasl.jaas.config'])
+  if (name === 'GSSAPI') return usesDefaultCache(options) ? 'kerberos' : undefined
+  const hasIamTokens = name === 'OAUTHBEARER' && isIamTokenHandler(properties['sasl.login.callback.handler.class'])
+  return (name === 'AWS_MSK_IAM' || hasIamTokens) && !hasOwnKeys(options) ? 'aws' : undefined
 }
 
 export function jaasOptions(text: string | undefined): ReadonlyMap<string, string> {

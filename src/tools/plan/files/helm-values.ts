@@ -9,6 +9,7 @@ import {
   clientModeEntries,
   controllersOf,
   linkAllowLists,
+  linkIdentities,
   listenersOf,
   NO_CLIENT_CERTIFICATE,
   sharedWithBrokers,
@@ -66,7 +67,7 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
       : joinedValues(plan, destination)
   const file = (name: string): string => shellWord(join(place.directory, name))
   const variables = [...node.variables, ...link.variables]
-  const lists = [...linkAllowLists(link.properties).slice(1), ...tokenUrls(plan)].filter(
+  const lists = [...linkAllowLists(link.properties).slice(1), ...linkIdentities(plan), ...tokenUrls(plan)].filter(
     ([, value]) => value !== '' && value !== 'LINK_.*',
   )
   const comment = [

@@ -110,6 +110,9 @@ export function linkAllowLists(link: ReadonlyMap<string, string>, stores: readon
   ]
 }
 
+export const linkIdentities = ({ source: { access } }: PlanDraft): Entries =>
+  access.identity ? [['lockstep.link.allowed.identities', access.identity]] : []
+
 export function tokenUrls({ source, destination }: PlanDraft): Entries {
   const urls = [source, destination].flatMap(
     scan => scan?.access.security.get('sasl.oauthbearer.token.endpoint.url') ?? [],
@@ -155,6 +158,7 @@ export function nodeProperties(plan: PlanDraft, node: NodeAddress): Map<string, 
     ['rest.metrics.password.file', join(directory, METRICS_PASSWORD_FILE)],
     ['lockstep.secret.key.file', join(directory, 'secret.key')],
     ...linkAllowLists(plan.source.access.security, plan.source.access.stores),
+    ...linkIdentities(plan),
     ...tokenUrls(plan),
     ['lockstep.schema.registry.allowed.urls', ''],
   ])

@@ -49,11 +49,7 @@ async function findCredentials(options: SaslSettings['options'], region: string)
   const nodeIdentity = () => providers.fromNodeProviderChain({ clientConfig, roleSessionName, ignoreCache: true })()
   if (role === undefined) return await nodeIdentity()
 
-  const linkKeys = staticKeys(
-    options.get('awsRoleAccessKeyId'),
-    options.get('awsRoleSecretAccessKey'),
-    options.get('awsRoleSessionToken'),
-  )
+  const linkKeys = roleKeys(options)
   if (!linkKeys && (options.has('awsRoleAccessKeyId') || options.has('awsRoleSecretAccessKey')))
     throw new Error('sasl.jaas.config must have both awsRoleAccessKeyId and awsRoleSecretAccessKey, or neither')
   return await providers.fromTemporaryCredentials({
@@ -66,6 +62,17 @@ async function findCredentials(options: SaslSettings['options'], region: string)
     },
   })()
 }
+
+/** False if `findCredentials` uses the node's variables, profiles or role. */
+export const hasOwnKeys = (options: SaslSettings['options']): boolean =>
+  !options.has('awsProfileName') && options.has('awsRoleArn') && roleKeys(options) !== undefined
+
+const roleKeys = (options: SaslSettings['options']): AwsCredentials | undefined =>
+  staticKeys(
+    options.get('awsRoleAccessKeyId'),
+    options.get('awsRoleSecretAccessKey'),
+    options.get('awsRoleSessionToken'),
+  )
 
 function staticKeys(accessKeyId?: string, secretAccessKey?: string, sessionToken?: string): AwsCredentials | undefined {
   if (!accessKeyId || !secretAccessKey) return undefined

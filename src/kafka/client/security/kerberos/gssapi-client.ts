@@ -41,13 +41,21 @@ export function gssapiClient({ properties, options, clock }: SaslSettings): Clie
   }
 }
 
+const isOn = (options: SaslSettings['options'], name: string): boolean => options.get(name)?.toLowerCase() === 'true'
+
+const keytabOf = (options: SaslSettings['options']): string | undefined =>
+  isOn(options, 'useKeyTab') && options.has('principal') ? options.get('keyTab') : undefined
+
+/** True if the Kerberos library takes the tickets of the node's user. */
+export const usesDefaultCache = (options: SaslSettings['options']): boolean =>
+  keytabOf(options) === undefined && isOn(options, 'useTicketCache') && !options.has('ticketCache')
+
 /** The keytab or ticket cache, and the environment variables that point the Kerberos library to it. */
 function credentialStore(options: SaslSettings['options']): { file?: string; environment: Record<string, string> } {
-  const isOn = (option: string): boolean => options.get(option)?.toLowerCase() === 'true'
-  const keytab = options.get('keyTab')
-  if (isOn('useKeyTab') && keytab !== undefined && options.has('principal'))
+  const keytab = keytabOf(options)
+  if (keytab !== undefined)
     return { file: keytab, environment: { KRB5_CLIENT_KTNAME: `FILE:${keytab}`, KRB5CCNAME: 'MEMORY:link' } }
-  if (!isOn('useTicketCache'))
+  if (!isOn(options, 'useTicketCache'))
     throw new Error('sasl.jaas.config must have useKeyTab=true with keyTab and principal, or useTicketCache=true')
   const cache = options.get('ticketCache')
   return cache === undefined ? { environment: {} } : { file: cache, environment: { KRB5CCNAME: `FILE:${cache}` } }
