@@ -2,13 +2,15 @@
 
 import { createAcls, deleteAcls, describeAcls } from '../../kafka/client/acl-requests.ts'
 import type { BrokerClient } from '../../kafka/client/broker-client.ts'
-import { featureLevel, requestCluster } from '../../kafka/client/cluster-requests.ts'
+import { clusterOperations, featureLevel, requestCluster } from '../../kafka/client/cluster-requests.ts'
+import { describeClassicGroups } from '../../kafka/client/group-members.ts'
 import type { KafkaClient } from '../../kafka/client/kafka-client.ts'
 import { DEBUGGING_REPLICA, describeProducers, LATEST } from '../../kafka/client/partition-requests.ts'
 import { partitionSizes } from '../../kafka/client/partition-sizes.ts'
 import type { BrokerPool } from '../../kafka/client/pool/broker-pool.ts'
 import { perBroker } from '../../kafka/client/shared-requests.ts'
 import { sourceErrorForCode, sourceErrorOf } from '../../kafka/client/source-error-of.ts'
+import { over } from '../../kafka/client/transaction-requests.ts'
 import {
   findTransactions,
   type UnfinishedTransaction,
@@ -16,12 +18,14 @@ import {
 } from '../../kafka/client/unfinished-transactions.ts'
 import { describeClientQuotas, describeScramUsers } from '../../kafka/client/user-requests.ts'
 import { ErrorCode } from '../../kafka/protocol/errors.ts'
+import { DescribeGroupsApi } from '../../kafka/protocol/messages/15-describe-groups.ts'
 import { DescribeClusterApi } from '../../kafka/protocol/messages/60-describe-cluster.ts'
 import { ListTransactionsApi } from '../../kafka/protocol/messages/66-list-transactions.ts'
 import { type AclBinding, type ClientQuota, type SourceAdmin, SourceError } from '../../link/ports/index.ts'
 import { onNewConnection } from './topic-requests.ts'
 
 const ALTER = 7
+const DESCRIBE = 8
 /** A KRaft controller accepts at most 10,000 records per operation. */
 const ACLS_PER_REQUEST = 2000
 
@@ -33,6 +37,7 @@ export function sourceAdmin({ pool, brokers: client, connections, timeout }: Kaf
   }
   return {
     mayAlterAcls: signal => timeout.run(stop => mayAlterAcls(pool, stop), signal),
+    hiddenGroups: groupIds => timeout.run(stop => hiddenGroups(pool, groupIds, stop)),
     createAcls: inPortions(createPortion),
     deleteAcls: inPortions(deletePortion),
     aclsByBroker: (principal, signal) => timeout.run(stop => aclsByBroker(pool, principal, stop), signal),
@@ -75,6 +80,18 @@ function mayAlterAcls(pool: BrokerPool, signal: AbortSignal): Promise<boolean | 
     const operations = response.clusterAuthorizedOperations
     // Kafka omits the operations as a negative number, and returns none to a principal without Describe.
     return operations > 0 ? (operations & (1 << ALTER)) !== 0 : undefined
+  }, signal)
+}
+
+/** Any broker authorizes DescribeGroups. FindCoordinator would do that too, but it creates `__consumer_offsets`. */
+function hiddenGroups(pool: BrokerPool, groupIds: readonly string[], signal: AbortSignal): Promise<string[]> {
+  return pool.sendToAny(async broker => {
+    if (broker.versionFor(DescribeGroupsApi.key) === undefined) return []
+    const { groups } = await describeClassicGroups(over(broker, signal), groupIds)
+    const refused = groups.filter(({ errorCode }) => errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    // Kafka lists every group to a principal that has Describe on the cluster.
+    if (refused.length === 0 || ((await clusterOperations(broker)) ?? 0) & (1 << DESCRIBE)) return []
+    return refused.map(({ groupId }) => groupId)
   }, signal)
 }
 

@@ -314,7 +314,7 @@ const rows = {
     scope: 'request',
     drill: 'WARNING',
     meaning:
-      'The link cannot find out whether groups that it neither syncs nor excludes read mirrored topics. Such groups can skip records.',
+      'The link cannot find out whether groups that it neither syncs nor excludes read mirrored topics, or it selects groups that it may not describe. Such groups can skip records.',
   },
   GROUP_OFFSETS_CLEARED: {
     scope: 'topic',

@@ -21,6 +21,8 @@ export class FakeSourceAdmin implements SourceAdmin {
   users: string[] = []
   ownUsers: string[] = []
   hasAlter = true
+  /** True for a group that the source would not list for the link. */
+  hidesGroup: (groupId: string) => boolean = () => false
   /** Wraps each change of ACLs, so that a test can refuse it or crash at it. */
   effect = async (change: () => void): Promise<void> => change()
   readonly #source: Source
@@ -31,6 +33,10 @@ export class FakeSourceAdmin implements SourceAdmin {
 
   get acls(): readonly AclBinding[] {
     return this.#source.acls.kind === 'acls' ? this.#source.acls.acls : []
+  }
+
+  async hiddenGroups(groupIds: readonly string[]): Promise<string[]> {
+    return groupIds.filter(this.hidesGroup)
   }
 
   async mayAlterAcls(): Promise<boolean> {

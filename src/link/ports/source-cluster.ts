@@ -142,6 +142,8 @@ export interface SourceProducer {
 export interface SourceAdmin {
   /** Whether the link's principal has Alter on the cluster. Undefined if the source does not report it. */
   mayAlterAcls(signal: AbortSignal): Promise<boolean | undefined>
+  /** Those of the ids that the source would not list for the link, whether or not such groups exist. */
+  hiddenGroups(groupIds: readonly string[]): Promise<string[]>
   /** Idempotent. A refusal that a retry cannot change has the failure `authorization`. */
   createAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>
   deleteAcls(acls: readonly AclBinding[], signal: AbortSignal): Promise<void>

@@ -45,6 +45,7 @@ import type { LinkSchemas } from '../tasks/schemas/link-schemas.ts'
 import { retryAfterErrorsMs, SyncTask, type SyncTaskOptions } from '../tasks/sync-task.ts'
 import { type AutoCreateParts, autoCreateMirrors, retryCreationMs } from '../tasks/topics/auto-create-mirrors.ts'
 import { chainCheckPeriodMs, checkChains } from '../tasks/topics/chain-check.ts'
+import { hiddenErrors } from '../tasks/topics/hidden-errors.ts'
 import { syncPartitions } from '../tasks/topics/partition-sync.ts'
 import type { RecordComparison } from '../tasks/topics/record-comparison.ts'
 import { activityPeriodMs, type FetchedEnd, type SourceActivity } from '../tasks/topics/source-activity.ts'
@@ -369,7 +370,8 @@ function autoCreateRound(parts: EngineParts, link: TaskedLink): SyncTaskOptions[
     await parts.destination.refreshTopics()
     // A half that has just started would otherwise not know that its peer has become the standby.
     if (link.configs.must('link.mode') === 'BIDIRECTIONAL') await link.status.newest()
-    return await autoCreateMirrors(autoCreateParts(parts, link, signal))
+    const round = autoCreateParts(parts, link, signal)
+    return [...(await autoCreateMirrors(round)), ...(await hiddenErrors(round))]
   }
 }
 

@@ -1,5 +1,5 @@
 /** A listing omits the topics that the link may not describe, so each filter is checked against its permissions. */
-import { deepEqual, match } from 'node:assert/strict'
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 
@@ -44,7 +44,12 @@ test('each kind of filter is checked, and only the widest denied pattern is list
     [[PAY, ['pay.cards', 'LITERAL'], ['pay.eu.', 'PREFIXED']], ['pay.*']],
     [[['*', 'LITERAL'], PAY], ['*']],
     [[['pay\\..*', 'REGEX']], ['pay.*']],
-    [[['sho(p|e)\\.orders', 'REGEX']], []],
+    [[['sho(p|e)\\.orders', 'REGEX']], ['shoe.orders']],
+    [[['^(?:shop|pay)\\.[a-z]+\\.v\\d{1,2}$', 'REGEX']], ['pay.*']],
+    [[['shop\\..*|hr-(eu|us)-.+', 'REGEX']], ['hr-eu-*', 'hr-us-*']],
+    [[['(pay\\.)?shop\\.orders', 'REGEX']], ['pay.shop.orders']],
+    [[['.*\\.events', 'REGEX']], ['*']],
+    [[['shop.orders-[0-9]+', 'REGEX']], []],
     [[SHOP, PAY, ['pay', 'PREFIXED', 'EXCLUDE']], []],
   ]
   for (const [filters, expected] of rows) deepEqual(await (await linked(t, filters)).names(), expected)
@@ -69,4 +74,38 @@ test('the creation, an update and the list print the grant, until the source all
   match((await hidden())[0]?.message ?? '', GRANT)
   fixture.source.hides = () => false
   deepEqual(await hidden(), [])
+})
+
+test('a hidden prefix is an error of the link until the source allows access', async t => {
+  const { fixture } = await linked(t, [SHOP])
+  const health = () => fixture.engine.describeLink('west').health
+  const before = health().reasons
+  fixture.source.hides = name => name.startsWith('shop.') && name !== 'shop.orders'
+  await fixture.clock.advance(300_000)
+  await fixture.settle()
+  match(health().reasons.find(({ code }) => code === 'TASK_FAILING')?.message ?? '', /--topic shop\. /)
+  fixture.source.hides = () => false
+  await fixture.clock.advance(60_000)
+  await fixture.settle()
+  deepEqual(health().reasons, before)
+})
+
+test('a hidden prefix refuses the cutover of the whole link, but not that of other topics', async t => {
+  const { fixture } = await linked(t, [SHOP, PAY])
+  await fixture.mirrorAll()
+  const whole = { selection: { pattern: '.*' } }
+  const refused = rejects(fixture.engine.cutovers.begin('west', whole), GRANT)
+  const checking = fixture.engine.cutovers.check('west', { selection: { pattern: 'shop.*' } })
+  const [{ ready }] = await Promise.all([checking, refused, fixture.clock.advance(7000)])
+  equal(ready, true)
+})
+
+test("lists of source topics share one read of the source's ACLs", async t => {
+  const { fixture, names } = await linked(t, [SHOP])
+  const reads = t.mock.property(fixture.source, 'acls')
+  for (let list = 0; list < 3; list++) await names()
+  equal(reads.mock.accessCount(), 1)
+  await fixture.clock.advance(30_000)
+  await names()
+  equal(reads.mock.accessCount(), 2)
 })

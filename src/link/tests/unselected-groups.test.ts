@@ -196,3 +196,30 @@ for (const [accept, status] of [
     await fixture.pass(30_000, 1000)
     deepEqual([west.status('orders'), east.status('orders')], ['STOPPED', 'ACTIVE'])
   })
+
+for (const [name, patternType, grant] of [
+  ['*', 'LITERAL', /--group '\*'"/],
+  ['pay-', 'PREFIXED', /--group pay- --resource-pattern-type prefixed"/],
+  ['pay-cards', 'LITERAL', /--group pay-cards"/],
+  ['(shop|pay)-\\d+', 'REGEX', /--group pay- --resource-pattern-type prefixed"/],
+] as const)
+  test(`the group filter ${name} selects groups that the source hides, which the request must accept`, async t => {
+    const fixture = await linked(t, selecting(billing('INCLUDE'), { name, patternType, filterType: 'INCLUDE' }))
+    deepEqual(await lossCodes(fixture), [])
+    fixture.source.admin.hidesGroup = group => !/^(shop-|billing$)/.test(group)
+    match((await fixture.engine.checkGroupSelection('west'))[0]?.message ?? '', grant)
+    deepEqual(await refusals(fixture), ['GROUPS_UNKNOWN', 'GROUPS_UNKNOWN'])
+    deepEqual(await refusals(fixture, { accept: ['GROUPS_UNKNOWN'] }), [null, null])
+  })
+
+test('hidden groups are no loss if a filter excludes them, and refuse no failover', async t => {
+  const all = { ...SHOP, name: '*', patternType: 'LITERAL' }
+  const fixture = await linked(
+    t,
+    selecting(all, { ...SHOP, name: 'pay-' }, { ...SHOP, name: 'pay', filterType: 'EXCLUDE' }),
+  )
+  fixture.source.admin.hidesGroup = group => group.startsWith('pay-')
+  deepEqual(await lossCodes(fixture), [])
+  fixture.source.admin.hidesGroup = () => true
+  deepEqual(await refusals(fixture, {}, 'failover'), [null, null])
+})

@@ -120,6 +120,27 @@ test('a topic that ACLs hide is not mirrored until they let the link see it', { 
   await isMirrored('hidden')
 })
 
+test('a group filter that ACLs hide is reported, unless the link may describe the cluster', { skip }, async () => {
+  const { sides, node, link } = fixture
+  await sides.source.createTopic('cards')
+  await link.mirror('cards')
+  const report = async () => JSON.stringify(await node.rest.call('GET', `/links/${link.name}/unselected-groups`))
+  const ofCluster = ['CLUSTER', 'kafka-cluster', 'LITERAL', 'User:ANONYMOUS', '*']
+  const denyCluster = [...ofCluster, 'DESCRIBE', 'DENY']
+  const denyGroups = ['GROUP', 'pay-', 'PREFIXED', 'User:ANONYMOUS', '*', 'DESCRIBE', 'DENY']
+  const groupFilters = [{ name: '(shop|pay)-.+', patternType: 'REGEX', filterType: 'INCLUDE' }]
+  await link.alter({
+    'consumer.offset.sync.enable': 'true',
+    'consumer.offset.group.filters': JSON.stringify({ groupFilters }),
+  })
+  await send({ op: 'create-acls', acls: [[...ofCluster, 'ALL', 'ALLOW'], denyCluster, denyGroups] })
+  await eventually(async () => match(await report(), /GROUPS_UNKNOWN.*--group pay- --resource-pattern-type prefixed/))
+  await send({ op: 'delete-acls', filters: [denyCluster] })
+  await eventually(async () => strictEqual(await report(), '{"losses":[]}'))
+  await send({ op: 'delete-acls', filters: [[]] })
+  await link.alter({ 'consumer.offset.sync.enable': 'false' })
+})
+
 test('a topic that is here already, and one that is never mirrored, are explained', { skip }, async () => {
   const { sides, link } = fixture
   for (const side of [sides.source, sides.mirror]) await side.createTopic('both')

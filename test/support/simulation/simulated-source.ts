@@ -165,6 +165,7 @@ class SimulatedSourceCluster implements SourceCluster {
   }
 
   readonly admin: SourceAdmin = {
+    hiddenGroups: async () => [],
     mayAlterAcls: async () => true,
     createAcls: (acls, signal) => this.#replaceAcls(acls, acls, signal),
     deleteAcls: (acls, signal) => this.#replaceAcls(acls, [], signal),

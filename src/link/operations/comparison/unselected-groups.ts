@@ -6,6 +6,7 @@ import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { Finding } from '../../api/cutover-api.ts'
 import { type OperationContext, requireLink, requireRunning } from '../../runtime/operation-context.ts'
 import type { MirrorRecord } from '../../state/records/mirror-record.ts'
+import { hiddenGroups } from '../../tasks/groups/hidden-groups.ts'
 import { skipFinder } from '../../tasks/groups/skipping-groups.ts'
 import {
   findUnselectedGroups,
@@ -16,8 +17,24 @@ import {
 
 type Context = Pick<OperationContext, 'desired' | 'runtime'>
 
-/** Never rejects. */
+/** Never rejects. The groups that the link selects but cannot find are unknown too. */
 export async function readUnselectedGroups(
+  context: Context,
+  linkId: Uuid,
+  moving: readonly MirrorRecord[],
+): Promise<UnselectedGroups> {
+  const { source, configs, health } = context.runtime(linkId) ?? {}
+  // An outage of the link is a cause of its own.
+  const isActive = source && configs && health?.state === 'ACTIVE'
+  const [{ readers, unknown }, hidden] = await Promise.all([
+    readListedGroups(context, linkId, moving),
+    isActive ? hiddenGroups({ source, configs }).catch(error => [incomplete(messageOf(error))]) : [],
+  ])
+  return { readers, unknown: [...new Set([unknown ?? [], hidden].flat())].join(' ') || undefined }
+}
+
+/** Never rejects. It judges only the groups that the source lists, because an unknown group refuses no failover. */
+export async function readListedGroups(
   context: Context,
   linkId: Uuid,
   moving: readonly MirrorRecord[],

@@ -286,7 +286,13 @@ function checkLeftoverBlocks({ view, cutover, mirrors }: CheckedLink, { blockWri
     : []
 }
 
-const UNMIRRORED = { due: 'FAILED', throttled: 'FAILED', blocked: 'WARNING', 'not-included': 'INFO' } as const
+const UNMIRRORED = {
+  due: 'FAILED',
+  throttled: 'FAILED',
+  hidden: 'FAILED',
+  blocked: 'WARNING',
+  'not-included': 'INFO',
+} as const
 
 const checkTopics = (unmirrored: readonly UnmirroredTopic[], { coming }: CheckedLink): Finding[] =>
   unmirrored.map(({ sourceTopic, kind, reason }) =>

@@ -22,6 +22,6 @@ export async function selectionWarnings(
   const { source, health } = runtime(before.linkId) ?? {}
   if (!source || health?.state !== 'ACTIVE') return []
   const facts = linkFacts(before, configs, health, UNSHARED)
-  const hidden = withDeadline(clock, CHECK_MS, signal => hiddenSelection(source, facts, new Set(), signal))
+  const hidden = withDeadline(clock, CHECK_MS, signal => hiddenSelection(source, facts, { known: new Set(), signal }))
   return (await hidden.catch(() => [])).map(({ message }) => message)
 }

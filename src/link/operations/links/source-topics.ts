@@ -7,7 +7,7 @@ import { type SourceCluster, SourceError, type SourceTopic } from '../../ports/i
 import { type TopicOrigin, type TopicOrigins, topicOrigins } from '../../remote/status/chain-rules.ts'
 import type { SourceStatus } from '../../remote/status/source-status.ts'
 import { denialHints } from '../../remote/topics/grant-hint.ts'
-import { hiddenSelection } from '../../remote/topics/hidden-selection.ts'
+import { hiddenSelection, topicAcls } from '../../remote/topics/hidden-selection.ts'
 import { sharedSelection } from '../../remote/topics/shared-selection.ts'
 import { autoCreateConditions, isBlocker, mayBeMirrored } from '../../remote/topics/topic-conditions.ts'
 import {
@@ -60,8 +60,12 @@ async function listSourceTopics(context: Context, name: string): Promise<SourceT
     ...found.keys(),
     ...presentMirrors(context, link.linkId).map(({ sourceTopic }) => sourceTopic),
   ])
+  const readAcls = () => runtime.autoCreation.recentAcls(context.clock.monotonicMs(), () => topicAcls(source))
   const hidden = new Map(
-    (await querySource(name, source, () => hiddenSelection(source, facts, known))).map(one => [one.name, one.message]),
+    (await querySource(name, source, () => hiddenSelection(source, facts, { known, readAcls }))).map(one => [
+      one.name,
+      one.message,
+    ]),
   )
   return namesOf(facts, [...known, ...hidden.keys()]).map(sourceTopic => {
     const topic = found.get(sourceTopic)

@@ -22,9 +22,10 @@ export interface UnmirroredTopic {
   readonly sourceTopic: string
   /**
    * `due`: only the next poll is missing. `throttled`: its creation waits for a quota, which no poll shortens.
-   * `blocked`: the filters include it, but it cannot be mirrored.
+   * `blocked`: the filters include it, but it cannot be mirrored. `hidden`: they include a name or prefix that the link
+   * may not describe, so the operator cannot see which topics would not be migrated.
    */
-  readonly kind: 'due' | 'throttled' | 'blocked' | 'not-included'
+  readonly kind: 'due' | 'throttled' | 'blocked' | 'hidden' | 'not-included'
   /** A complete sentence, for the operator. */
   readonly reason: string
 }
@@ -100,9 +101,9 @@ export async function hiddenTopics(
   const facts = linkFacts(link, runtime.configs, runtime.health, runtime.selection())
   const mirrored = new Set(context.desired.mirrorsOf(link.linkId).map(({ sourceTopic }) => sourceTopic))
   const isSelected = matcherOf(selection)
-  return (await source.whileResponding(() => hiddenSelection(source, facts, mirrored)))
+  return (await source.whileResponding(() => hiddenSelection(source, facts, { known: mirrored })))
     .filter(({ example }) => isSelected(facts.prefix + example))
-    .map(({ name, message }) => ({ sourceTopic: name, kind: 'blocked', reason: message }))
+    .map(({ name, message }) => ({ sourceTopic: name, kind: 'hidden', reason: message }))
 }
 
 /**

@@ -56,7 +56,7 @@ async function checkTopics(
 ): Promise<void> {
   const own = names.filter(name => !isNeverMirrored(name))
   const facts = linkFacts({ linkId: ZERO_UUID, name: link }, configs, undefined, UNSHARED)
-  const hidden = await hiddenSelection(source, facts, new Set(names)).then(
+  const hidden = await hiddenSelection(source, facts, { known: new Set(names) }).then(
     found => found.map(({ message }) => message),
     error => [`Could not check whether the link may describe all selected topics: ${messageOf(error)}.`],
   )

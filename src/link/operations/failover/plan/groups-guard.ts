@@ -14,7 +14,7 @@ import { cutOfMirror } from '../../../state/cut-visibility.ts'
 import { hasSourceOffsets } from '../../../state/records/mirror-phase.ts'
 import type { MirrorRecord } from '../../../state/records/mirror-record.ts'
 import { unselectedLosses } from '../../../tasks/groups/unselected-groups.ts'
-import { readSkippingGroups, readUnselectedGroups } from '../../comparison/unselected-groups.ts'
+import { readListedGroups, readSkippingGroups } from '../../comparison/unselected-groups.ts'
 
 interface Request extends Acceptance {
   readonly topics: readonly string[]
@@ -48,7 +48,7 @@ export async function groupsGuard(
   }
   const found = await Promise.all([
     find('GROUPS_NOT_SELECTED', async signal =>
-      unselectedLosses(await readUnselectedGroups(context, linkId, mirrors, signal), mirrors),
+      unselectedLosses(await readListedGroups(context, linkId, mirrors, signal), mirrors),
     ),
     find('GROUP_SKIPS_RECORDS', signal => readSkippingGroups(context, linkId, mirrors, signal)),
   ])
