@@ -166,8 +166,16 @@ describe('nodes from the Helm chart', { skip: skipWithout('helm', 'namespaces', 
   })
 
   test('a standalone release that allows anonymous clients serves other pods', async () => {
-    const manifests = renderChart<Manifest>({ namespace: 'plain', values: { standalone: { allowAnonymous: true } } })
-    await pods.start({ namespace: 'plain', manifests, secrets })
+    // The chart renders its Job only for a release with links.
+    const values = { standalone: { allowAnonymous: true }, links: [{ name: 'unused' }] }
+    const installation = {
+      namespace: 'plain',
+      manifests: renderChart<Manifest>({ namespace: 'plain', values }),
+      secrets,
+    }
+    await pods.start(installation)
+    const created = await pods.runJob(installation, ['topic', 'create', 'orders'])
+    strictEqual(created.status, 0, created.stderr)
     const produce = inside.wrap('kcat', ['-b', PLAIN_NODE, '-P', '-t', 'orders', '-p', '0'])
     const { status, stderr } = await runTool(...produce, { input: RECORDS })
     strictEqual(status, 0, stderr)
