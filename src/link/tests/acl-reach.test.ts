@@ -384,3 +384,19 @@ test("a list of the standby's ACLs that arrives after the switch does not undo a
   await pair.sync()
   deepEqual(pair.has(GRANTS[0]), [false, false])
 })
+
+test('a reverse refuses an unrecorded ACL that was revoked with its topic after a failover', async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  const [grant, selection] = ['ALLOW dee READ TOPIC shop.b', { names: ['shop.a'] }]
+  east.process.kill()
+  createAcls(east, grant)
+  await pair.sync()
+  await pair.act(west, 'failover')
+  deleteAcls(west, grant)
+  west.cluster.deleteTopic('shop.b')
+  await east.start()
+  await pair.sync()
+  await pair.act(east, 'truncate-and-restore', { selection })
+  match((await responded(pair, runAction(east, REVERSE, { selection })))?.errorMessage ?? '', /--accept ACCESS_REVOKED/)
+})

@@ -54,6 +54,8 @@ describe(`a primary in ${eastMode} mode, and a standby in ${westMode} mode`, { s
       await Promise.all([create(west, SALARIES), ...[ORDERS, OLD, SALARIES].map(topic => create(east, topic))])
       await east.grant([
         ...reading('app', '*'),
+        // The east deletes this original later only if it has seen the west's copy before the failover.
+        ...reading('app', OLD),
         ...reading('till-east', ORDERS),
         ...reading('tail', ORDERS),
         ...allow('tail', ['TRANSACTIONAL_ID', '__lockstep', 'PREFIXED'], 'WRITE'),
@@ -112,7 +114,6 @@ describe(`a primary in ${eastMode} mode, and a standby in ${westMode} mode`, { s
       const { east, west } = pair
       const folder = await mkdtemp(join(tmpdir(), 'lockstep-export-'))
       t.after(() => rm(folder, { recursive: true }))
-      await east.grant(reading('app', OLD))
       await eventually(async () => match(String(await west.acls('User:app')), /^(?!.*PREFIXED).*shop\.old/), WAIT)
       await west.run(`mirror failover --pattern .* ${FORCED}`)
       await revoke(west, reading('app', OLD))

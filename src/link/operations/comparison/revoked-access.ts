@@ -9,6 +9,7 @@ import { isAclSelected, parseAclFilters } from '../../config/acl-filters.ts'
 import { aclResourceTypes, aclText, aclWords, coversName, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import type { PrimarySides } from '../../remote/status/primary-sides.ts'
+import { isDeposed } from '../../tasks/acls/acl-direction.ts'
 import { aclsInScope } from '../../tasks/acls/acl-scope.ts'
 import { type AclVerdict, AclVerdicts, type VerdictParts } from '../../tasks/acls/acl-verdicts.ts'
 import { linkScope } from '../../tasks/acls/link-scope.ts'
@@ -63,12 +64,14 @@ export function revokedAccess(
     const type = TYPES.find(name => name === aclResourceTypes[acl.resourceType])
     if (!type || isDeny(acl) || isPlaceholder(acl)) return false
     const alone = new EffectiveAccess({ kind: 'acls', acls: [acl], allowsIfNoAcl: false })
+    // No comparison names a topic that was left behind by a failover, and the source may have deleted it with its ACLs.
+    const isLikely = !isPresumed || (type === 'TOPIC' && isDeposed(sides.topic(acl.resourceName)))
     const givesMoreOn = (name: string): boolean => {
       const access = there.to(type, name)
-      const before = access.kind === 'unknown' && !isPresumed ? 0 : allowed(access, acl)
+      const before = access.kind === 'unknown' && isLikely ? 0 : allowed(access, acl)
       return (allowed(alone.to(type, name), acl) & allowed(here.to(type, name), acl) & ~before) !== 0
     }
-    if (!isPresumed) return givesMoreOn(acl.resourceName)
+    if (isLikely) return givesMoreOn(acl.resourceName)
     return resources.some(({ type: its, name }) => its === type && coversName(acl, name) && givesMoreOn(name))
   }
   const report = (
