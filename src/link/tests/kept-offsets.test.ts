@@ -4,6 +4,7 @@ import { deepEqual, equal, fail, match, ok, rejects } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { exportOf, failedOver, restore } from '../fakes/diverged-peers.ts'
 import { type FakeGroups, writeOffsets } from '../fakes/fake-groups.ts'
+import { syncing } from '../fakes/groups-fixture.ts'
 import type { PeerFixture } from '../fakes/peer-clusters.ts'
 import { RecoveryFixture } from '../fakes/recovery-fixture.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
@@ -186,6 +187,27 @@ test('a truncation removes the members of its groups, so that they read their of
       [false, 2, undefined],
       [false, 3, 4],
       [true, undefined, undefined],
+    ],
+  )
+})
+
+// The new source has no commit that the upkeep could follow. With auto.offset.reset=latest, the group skipped the log.
+test('a failover after a truncation raises a synced offset that the log start offset has passed', async t => {
+  const fixture = await truncating(t)
+  const { east } = fixture
+  const changes = Object.entries(syncing).map(([name, value]) => ({ name, value, operation: 'SET' as const }))
+  await east.engine.alterLinkConfigs('twin', changes, { validateOnly: false })
+  equal((await restore(fixture))?.errorMessage, null)
+  await fixture.pass(3000)
+  Object.assign(east.cluster.topicNamed('orders')?.logs[0] ?? {}, { logStartOffset: 3 })
+  writeOffsets(east.cluster.groups, 'local', [{ topic: 'orders', partition: 0, offset: 1, metadata: '' }])
+  equal((await responded(fixture, runAction(east, 'failover')))?.errorMessage, null)
+  deepEqual(
+    ['audit', 'billing', 'local'].map(group => offsetsOf(east.cluster.groups, group)),
+    [
+      [3, undefined],
+      [3, 4],
+      [1, undefined],
     ],
   )
 })

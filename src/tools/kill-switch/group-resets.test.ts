@@ -13,7 +13,7 @@ import type { TopicPlan } from './topic-plan.ts'
 const MEMBERS = [{ memberId: 'pod', clientId: 'billing', clientHost: '/10.0.0.1', instanceId: null }]
 
 /** The link has synced offset 400 of `billing`, whose commit at the recovery point is 100. */
-async function dryRunWith(offset: number, membership: GroupMembership) {
+async function dryRunWith(offset: number, membership: GroupMembership, { start = 0, rewinds = true } = {}) {
   const fixture = await RecoveryFixture.start()
   fixture.source.stalled.add('invoices')
   fixture.work(300)
@@ -24,15 +24,18 @@ async function dryRunWith(offset: number, membership: GroupMembership) {
   const mirror = state.mirrors().find(({ mirrorTopic }) => mirrorTopic === 'orders')
   ok(mirror)
   const cluster = {
-    kafka: { listOffsets: async () => new Map() },
+    kafka: {
+      listOffsets: async (_topic: string, _partitions: number[], { spec }: { spec: string }) =>
+        new Map(spec === 'earliest' ? [[1, start]] : []),
+    },
     retrying: (work: () => unknown) => work(),
     coordinatorOf: async () => 1,
     groupOffsets: async () => [{ topic: 'orders', partition: 1, offset, metadata: '', errorCode: 0 }],
     members: async () => membership,
   } as unknown as HostCluster
   const plan = { topic: { name: 'orders', partitions: [] }, mirror } as unknown as TopicPlan
-  const rewinds = rewindsOf(state).get(mirror.linkId) ?? []
-  return (accept: string[] = []) => resetGroups(cluster, plan, { state, rewinds, accept, validateOnly: true })
+  const request = { state, rewinds: (rewinds && rewindsOf(state).get(mirror.linkId)) || [], validateOnly: true }
+  return (accept: string[] = []) => resetGroups(cluster, plan, { ...request, accept })
 }
 
 test('a member that has committed nothing does not keep the topic fenced', async () => {
@@ -46,6 +49,15 @@ test('members that cannot be removed keep the topic fenced until the request nam
     const dryRun = await dryRunWith(400, { hasMembers: true, ...lasting })
     await rejects(dryRun(), /"billing" cannot be reset.* has members.*--accept GROUPS_NOT_REWOUND/)
     match((await dryRun(['GROUPS_NOT_REWOUND'])).warnings.join(), /"billing" cannot be reset/)
+  }
+})
+
+test('a synced offset that the log start offset has passed is raised to it', async () => {
+  const offsets = [{ topic: 'orders', partition: 1, offset: 450, metadata: '' }]
+  for (const rewinds of [true, false]) {
+    const dryRun = (offset: number) => dryRunWith(offset, { hasMembers: false, members: [] }, { start: 450, rewinds })
+    deepEqual(await (await dryRun(400))(), { resets: [{ group: 'billing', offsets }], warnings: [] })
+    deepEqual(await (await dryRun(399))(), { resets: [], warnings: [] })
   }
 })
 

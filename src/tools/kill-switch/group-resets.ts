@@ -35,6 +35,8 @@ export interface ResetRequest extends Acceptance {
 }
 
 interface Limit extends GroupOffset {
+  /** The log start offset has passed the synced offset, which must therefore rise. */
+  readonly isStart?: true
   /** Only these offsets are lowered. Any other is the progress of a local consumer. Absent beyond the log end. */
   readonly synced?: readonly number[]
 }
@@ -66,6 +68,7 @@ export async function resetGroups(
     // Below the log start offset, a consumer would apply auto.offset.reset, and could skip to the end.
     const target = rewind && rewind.offset < start ? { offset: start, metadata: '' } : rewind
     const synced = [own.offset, own.previousOffset]
+    if (own.offset < start) return [{ ...place, offset: start, metadata: '', synced, isStart: true }]
     return [
       ...(target && target.offset < end
         ? [{ ...place, offset: target.offset, metadata: target.metadata, synced }]
@@ -84,7 +87,9 @@ export async function resetGroups(
       if (left.length > 0) warnings.push(leftWarning(topic.name, group, left))
       return offsets.length > 0 ? [{ group, offsets }] : []
     } catch (error) {
-      const code = limits.every(({ synced }) => synced) ? 'GROUPS_NOT_REWOUND' : 'GROUP_SKIPS_RECORDS'
+      const code = limits.every(({ synced, isStart }) => synced && !isStart)
+        ? 'GROUPS_NOT_REWOUND'
+        : 'GROUP_SKIPS_RECORDS'
       const effect = code === 'GROUPS_NOT_REWOUND' ? 'its output may be missing' : 'it would skip records'
       const problem = `group ${JSON.stringify(group)} cannot be reset, so ${effect}: ${messageOf(error)}`
       if (!accepts(request, code)) throw new Error(`${problem}. ${howToAccept(code).slice(0, -1)}`)
@@ -121,7 +126,9 @@ async function lower(
   for (const result of present) checkResult(result, 'read the offsets')
   const lowered: Lowered = { offsets: [], left: [] }
   for (const { topic, partition, offset } of present.filter(hasOffset)) {
-    const below = limits.filter(each => each.topic === topic && each.partition === partition && offset > each.offset)
+    const isMovedBy = (each: Limit) =>
+      each.isStart ? each.synced?.includes(offset) && offset !== each.offset : offset > each.offset
+    const below = limits.filter(each => each.topic === topic && each.partition === partition && isMovedBy(each))
     const limit = below.find(({ synced }) => synced?.includes(offset) ?? true)
     if (limit) lowered.offsets.push({ topic, partition, offset: limit.offset, metadata: limit.metadata })
     if (below[0] && below[0] !== limit) lowered.left.push(below[0])

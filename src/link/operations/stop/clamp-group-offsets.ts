@@ -1,6 +1,6 @@
 /**
- * Lowers the synced group offsets of a stopping mirror to its log end, and in a failover to the recovery point. The log
- * may have lost records to a machine crash or a truncation since the sync, and a group beyond the end would skip new
+ * Moves the synced group offsets of a stopping mirror into its log, and in a failover back to the recovery point. The
+ * log may have lost records to a machine crash or a truncation since the sync, and a group beyond the end would skip new
  * records.
  */
 import { mapAll } from '../../../core/async/bounded-work.ts'
@@ -32,6 +32,8 @@ const retryDeadlineMs = 5000
 interface StoppedMirror extends Pick<MirrorRecord, 'linkId' | 'mirrorTopic' | 'topicId'> {
   /** Index = partition; -1 = unknown. */
   readonly endOffsets: readonly number[]
+  /** By partition. */
+  readonly logStartOffsets: ReadonlyMap<number, number | undefined>
   /** The recovery point to which the groups return. */
   readonly pointMs: number | undefined
 }
@@ -51,12 +53,13 @@ export async function clampGroupOffsets(
   const limits = new OffsetLimits(context, mirrors)
   const deadline = { clock, untilMs: clock.monotonicMs() + retryDeadlineMs }
   const targetOf: Rewrite['targetOf'] = async (own, here) => {
-    const limit = await limits.inLog(own)
-    if (here) return here.offset > limit.offset ? limit : undefined
-    if (!limits.isFailover(own)) return undefined
-    const { topic, partition, offset, source } = own
-    return offset > limit.offset
-      ? limit
+    if (!here && !limits.isFailover(own)) return undefined
+    const [limit, start, { offset }] = [limits.inLog(own), limits.startOf(own), here ?? own]
+    if (offset > limit.offset) return limit
+    if (offset < start.offset) return start
+    const { topic, partition, source } = own
+    return here
+      ? undefined
       : { topic, partition, offset, metadata: (offset === source?.offset && source.metadata) || '' }
   }
   /** Members have kept the sync from committing the group's first offset, so they would apply auto.offset.reset. */
@@ -82,9 +85,7 @@ export async function clampGroupOffsets(
   }
   const clamps = new Map(mirrors.map(({ mirrorTopic }): [string, Promise<string[]>[]] => [mirrorTopic, []]))
   for (const group of desired.groupsWrittenBy(linkId).filter(syncedGroups(configs))) {
-    const beyond = desired
-      .groupOffsets(linkId, group)
-      .filter(own => Math.max(own.offset, own.previousOffset) > limits.of(own).offset || isUncommitted(group, own))
+    const beyond = desired.groupOffsets(linkId, group).filter(own => limits.excludes(own) || isUncommitted(group, own))
     if (beyond.length === 0) continue
     const clamped = clamp(group, beyond)
     for (const topic of topicsOf(beyond)) clamps.get(topic)?.push(clamped)
@@ -107,44 +108,49 @@ async function lowerLater(
   limits: OffsetLimits,
   { linkId, group, beyond }: Pick<Rewrite, 'linkId' | 'group'> & { readonly beyond: readonly WrittenOffset[] },
 ): Promise<void> {
-  const records = await mapAll([...Map.groupBy(beyond, ({ topic }) => topic)], async ([topic, written]) => {
+  const records = [...Map.groupBy(beyond, ({ topic }) => topic)].flatMap(([topic, written]) => {
     const mirror = context.desired.mirror(linkId, topic)
     // A cut sets its groups itself, and a later rewind would repeat their output.
     if (!mirror || cutOfStop(context, mirror)) return []
-    const offsets = await mapAll(written, async own => {
-      const limit = await limits.inLog(own)
-      const commits = new Set([own.offset, own.previousOffset].filter(offset => offset > limit.offset))
-      return [...commits].map(committedOffset => ({ ...limit, committedOffset }))
+    const offsets = written.flatMap(own => {
+      const [limit, start] = [limits.inLog(own), limits.startOf(own)]
+      return [...new Set([own.offset, own.previousOffset])].flatMap(committedOffset => {
+        if (committedOffset > limit.offset) return { ...limit, committedOffset }
+        return committedOffset >= 0 && committedOffset < start.offset ? { ...start, committedOffset } : []
+      })
     })
     const { topicId, sourceTopicId } = mirror
     const isShare = written.some(({ source }) => source?.isShare)
     const of = { linkId, topic, group, isShare, topicId, sourceTopicId }
-    return [keptOffsetsStateRecord({ ...of, isTruncated: true, offsets: offsets.flat() })]
+    return [keptOffsetsStateRecord({ ...of, isTruncated: true, offsets })]
   })
-  await context.linkChanges.append(linkId, records.flat())
+  await context.linkChanges.append(linkId, records)
 }
 
-/** The highest offset that a group may keep in each partition. */
+/** The offsets that a group may keep in each partition. */
 class OffsetLimits {
   readonly #context: ClampContext
   readonly #mirrors: ReadonlyMap<string, StoppedMirror>
-  readonly #logStarts = new Map<string, Promise<number>>()
 
   constructor(context: ClampContext, mirrors: readonly StoppedMirror[]) {
     this.#context = context
     this.#mirrors = new Map(mirrors.map(mirror => [mirror.mirrorTopic, mirror]))
   }
 
-  /** The offset is infinite for a partition that is not stopping. */
-  of(own: WrittenOffset): GroupOffset & { readonly isRewind: boolean } {
+  /** The highest offset, which is infinite for a partition that is not stopping. */
+  of(own: WrittenOffset): GroupOffset {
     const { topic, partition } = own
     const { endOffsets, pointMs } = this.#mirrors.get(topic) ?? {}
     const known = endOffsets?.[partition] ?? -1
     const end = known < 0 ? Number.POSITIVE_INFINITY : known
     const target = pointMs === undefined || known < 0 ? undefined : rewindTarget(own, pointMs)
     return target && target.offset < Math.min(end, own.source?.offset ?? 0)
-      ? { topic, partition, offset: target.offset, metadata: target.metadata ?? '', isRewind: true }
-      : { topic, partition, offset: end, metadata: '', isRewind: false }
+      ? { topic, partition, offset: target.offset, metadata: target.metadata ?? '' }
+      : { topic, partition, offset: end, metadata: '' }
+  }
+
+  excludes(own: WrittenOffset): boolean {
+    return Math.max(own.offset, own.previousOffset) > this.of(own).offset || own.offset < this.startOf(own).offset
   }
 
   isFailover({ topic }: WrittenOffset): boolean {
@@ -153,22 +159,13 @@ class OffsetLimits {
   }
 
   /** Below the log start offset, a consumer would apply auto.offset.reset, and could skip to the end. */
-  async inLog(own: WrittenOffset): Promise<GroupOffset> {
-    const { isRewind, ...limit } = this.of(own)
-    const start = isRewind ? await this.#logStart(own) : 0
-    return limit.offset >= start ? limit : { ...limit, offset: start, metadata: '' }
+  startOf({ topic, partition }: WrittenOffset): GroupOffset {
+    return { topic, partition, offset: this.#mirrors.get(topic)?.logStartOffsets.get(partition) ?? 0, metadata: '' }
   }
 
-  #logStart({ topic, partition }: WrittenOffset): Promise<number> {
-    const place = placeText({ topic, partition })
-    const read = async (): Promise<number> => {
-      const mirror = this.#mirrors.get(topic)
-      return mirror ? (await this.#context.destination.openLog(mirror.topicId, partition)).state().logStartOffset : 0
-    }
-    const start = this.#logStarts.get(place) ?? read()
-    this.#logStarts.set(place, start)
-    start.catch(() => this.#logStarts.delete(place))
-    return start
+  inLog(own: WrittenOffset): GroupOffset {
+    const [limit, start] = [this.of(own), this.startOf(own)]
+    return limit.offset >= start.offset ? limit : start
   }
 }
 

@@ -186,7 +186,8 @@ async function prepareHandOver(
   const endOffsets = startOffsets.map((_, partition) => prepared.endOffsets.get(partition) ?? -1)
   const { action, recovery } = record.stopping ?? {}
   const pointMs = recovery?.rewinds ? recovery.pointMs : undefined
-  const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, pointMs })
+  const logStartOffsets = new Map(context.changes.current(id).stopPoints.map(at => [at.partition, at.logStartOffset]))
+  const ofGroups = await phase.once(clampGroupOffsets, context, { ...id, endOffsets, logStartOffsets, pointMs })
   await setGroupsToCut(context, id)
   const ofMarkers = await phase.once(passEndMarkers, context, { ...id, endOffsets })
 
