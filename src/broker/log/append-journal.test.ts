@@ -184,6 +184,18 @@ test('a replay ends before a frame that is incomplete or damaged', () =>
     deepEqual(await site.afterKill(copy => writeFileSync(journalPath(copy), journal.with(baseOffsetAt, 9))), expected)
   }))
 
+// The second generation overwrites only the first frame. The old second frame is intact, and the place of its name now
+// holds the name of another partition, whose segment ends exactly at the old append's position.
+test("a frame that is left of an earlier generation does not give one partition's records to another", () =>
+  withSite({}, async site => {
+    const old = Buffer.concat([await site.append(0, 'a'), await site.append(0, 'b')])
+    await site.clock.advance(400)
+    while (statSync(segmentOf(site.directory, 0)).size < old.length) await pause(1)
+    const current = await site.append(1, 'c')
+    equal(statSync(segmentOf(site.directory, 1)).size, 0, 'only the journal has the append')
+    deepEqual(await site.afterKill(), [old, current, NOTHING])
+  }))
+
 test('a journal does not change a directory that another program has used since', () =>
   withSite({}, async site => {
     await site.append(0, 'a mirrored record')
