@@ -102,7 +102,7 @@ export interface FetchSink {
 /** `mirror.max.bytes.per.second`, or a client quota of the source cluster. */
 export type RateLimit = 'LINK_RATE_LIMIT' | 'SOURCE_QUOTA'
 
-/** Fetches many partitions of one source: the first stage of the pipeline. */
+/** Fetches many partitions of one source, and passes each one's batches to its sink. */
 export interface SourceFetcher {
   /** Does nothing if the partition is already started. Never throws: the sink receives all errors. */
   start(topic: string, partition: number, sink: FetchSink): void

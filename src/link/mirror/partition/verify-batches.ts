@@ -1,4 +1,4 @@
-/** The second stage of the pipeline: checks that fetched batches may be appended unchanged. Pure. */
+/** The data path's first step: checks that fetched batches may be appended unchanged. Pure. */
 import type { BatchCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { sharedCursor } from '../../../kafka/protocol/batches/batch-cursor.ts'
 import { BatchError } from '../../../kafka/protocol/batches/batch-error.ts'

@@ -1,18 +1,17 @@
 /**
  * This node's position at the end of one partition. Produce has no expected offset, so the cursor writes only from a
  * position that it has read from the leader or reached by its own acknowledged writes, and checks where each write
- * landed. It never resends: after any error it gives up the position, and `locate` reads it again.
+ * landed. It never resends: after any error it gives up the position, and `locate` reads it again. The cursor writes
+ * markers itself, because only the log shows their result. `produce-run.ts` writes the batches.
  */
 
 import { type Clock, sleep } from '../../../../core/async/clock.ts'
-import { type MaybePromise, resolvedTo } from '../../../../core/async/maybe-promise.ts'
 import type { DeletionLog } from '../../../../core/deletion-log.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import type { Logger } from '../../../../core/logger.ts'
 import { checkStart, type StartEvidence } from '../../../../core/vocabulary/evidence.ts'
-import { BrokerError } from '../../../../kafka/client/broker-error.ts'
 import type { ProducerState } from '../../../../kafka/client/partition-requests.ts'
-import { incrementSequence, isControl, readBatchHeader } from '../../../../kafka/protocol/batches/batch-header.ts'
+import { incrementSequence, isControl } from '../../../../kafka/protocol/batches/batch-header.ts'
 import { batchesIn } from '../../../../kafka/protocol/batches/batch-iteration.ts'
 import type { BatchWrite } from '../records/plan-writes.ts'
 import { stampBatch } from '../records/stamp-batch.ts'
@@ -21,26 +20,9 @@ import type { LeaderLog } from './leader-log.ts'
 import { readTail } from './log-tail.ts'
 import { MARKER_BYTES_MAX, type MarkedLog } from './marker-check.ts'
 import type { ProducerIds } from './producer-ids.ts'
-import { type LaneCaller, NotSent } from './request-lane.ts'
 import type { StoredFacts } from './stored-facts.ts'
-import {
-  DELETE_REMEDIES,
-  damageOf,
-  LogDamaged,
-  MARKER_REMEDIES,
-  PRODUCE_REMEDIES,
-  refusalOf,
-} from './write-failures.ts'
-import {
-  BATCHES_IN_FLIGHT_MAX,
-  type Markers,
-  type Produced,
-  type ProduceItem,
-  type ProduceLane,
-  type Target,
-  type Traffic,
-  type WriteRequests,
-} from './write-requests.ts'
+import { DELETE_REMEDIES, damageOf, LogDamaged, MARKER_REMEDIES, mayArriveLate, refusalOf } from './write-failures.ts'
+import type { Markers, ProduceLane, Target, Traffic, WriteRequests } from './write-requests.ts'
 import type { WriterMembership, WriterStore } from './writer-ports.ts'
 
 export interface LogCursorOptions {
@@ -54,35 +36,6 @@ export interface LogCursorOptions {
   readonly producerIdExpirationMs: number
   readonly clock: Clock
   readonly logger: Logger
-}
-
-type Batches = Iterable<BatchWrite> | AsyncIterable<BatchWrite>
-
-interface ProduceOptions {
-  readonly traffic: Traffic
-  readonly signal: AbortSignal | undefined
-}
-
-/** The batches of one call of `produce`. It stops at the first error. */
-interface Run {
-  readonly cursor: LogCursor
-  readonly target: Target
-  readonly lane: ProduceLane
-  readonly producerId: bigint
-  readonly signal: AbortSignal | undefined
-  readonly errors: unknown[]
-  nextOffset: number
-  sentEnd: number
-  isLost: boolean
-  isGuarded: boolean
-  /** The offset in the first response that names another offset than the batch's. */
-  wrongOffset: number | undefined
-}
-
-interface SentBatch extends ProduceItem {
-  readonly run: Run
-  readonly batch: BatchWrite
-  readonly ended: () => void
 }
 
 /** What this node knows about the log end. A write needs a `target`, and only `locate` leaves `unknown`. */
@@ -113,8 +66,8 @@ export class MustWait extends Error {
 export class LogCursor {
   readonly log: LeaderLog
   readonly facts: StoredFacts
+  readonly late: LateRequests
   readonly #options: LogCursorOptions
-  readonly #late: LateRequests
   #tenureId: number | undefined
   /** The `tenuresVersion` in which that tenure was last found current. */
   #ownerIn = -1
@@ -143,7 +96,7 @@ export class LogCursor {
     this.log = log
     this.facts = facts
     this.#options = options
-    this.#late = new LateRequests(options.clock, options.requestTimeoutMs)
+    this.late = new LateRequests(options.clock, options.requestTimeoutMs)
   }
 
   get end(): number {
@@ -164,13 +117,24 @@ export class LogCursor {
     return this.#target !== undefined && this.log.routeEpoch > this.#target.leaderEpoch
   }
 
+  /** Throws unless the position is known. */
+  get target(): Target {
+    if (!this.#target) throw new Error('the log end must be read again')
+    return this.#target
+  }
+
+  /** Undefined until `register` has stored one. */
+  get producerId(): bigint | undefined {
+    return this.#producerId
+  }
+
   get leader(): number {
-    return this.#located().leader
+    return this.target.leader
   }
 
   /** How long a request without a response can still be appended. */
   get lateMs(): number {
-    return this.#late.remainingMs
+    return this.late.remainingMs
   }
 
   /** True if no late request can arrive, and none can have arrived since the position was read. */
@@ -185,7 +149,7 @@ export class LogCursor {
 
   /** True if a late batch could land among the records of clients. */
   get needsSeal(): boolean {
-    return this.#sealedAt === undefined && this.#late.mayExtend(this.#end, this.#isGuarded())
+    return this.#sealedAt === undefined && this.late.mayExtend(this.#end, this.isGuarded)
   }
 
   /**
@@ -195,7 +159,20 @@ export class LogCursor {
    */
   get refusesRepeats(): boolean {
     const isDeleted = this.#recordsEnd > 0 && this.#recordsEnd <= this.log.state().logStartOffset
-    return !isDeleted && !this.#late.endsAbove(this.#end)
+    return !isDeleted && !this.late.endsAbove(this.#end)
+  }
+
+  /**
+   * True if the leader, and any replica that replaces it, checks the producer's sequences. A replica rebuilds that
+   * state from the batches that it has.
+   */
+  get isGuarded(): boolean {
+    return this.isRecent(this.#lastTimestamp) && this.#recordsEnd > this.log.logStartOffset
+  }
+
+  /** Kafka expires a producer by the timestamp of its last record, not by the time of the append. */
+  isRecent(timestamp: number): boolean {
+    return this.#options.clock.nowMs() - timestamp < this.#options.producerIdExpirationMs / 2
   }
 
   /** The epoch of a producer when the position was read, or -1. */
@@ -204,9 +181,7 @@ export class LogCursor {
   }
 
   /** Throws unless this node may write now. */
-  readonly permit = (): void => this.#permit()
-
-  #permit(): void {
+  readonly permit = (): void => {
     if (!this.#isOwner()) throw new Error('another node has taken over the partition')
     if (!this.#options.membership.hasLease()) throw new Error("this node's lease on its partitions has expired")
   }
@@ -231,7 +206,7 @@ export class LogCursor {
     }
     await store.refresh()
     // A node stores the producer id before its first write, and checks its lease after that.
-    if (!tenure.isClean && this.facts.get('producer')) this.#late.inherit(oldLeaseEndMs)
+    if (!tenure.isClean && this.facts.get('producer')) this.late.inherit(oldLeaseEndMs)
     this.#tenureId = tenure.id
     this.#ownerIn = -1
     this.interruptions++
@@ -242,7 +217,7 @@ export class LogCursor {
   async drain(): Promise<boolean> {
     if (this.#isWriting) this.#written ??= Promise.withResolvers()
     await this.#written?.promise
-    return !this.#late.hasOwn
+    return !this.late.hasOwn
   }
 
   /** Reads the position from the leader, unless it is known. Rejects with LogDamaged if the log has a foreign batch. */
@@ -255,7 +230,7 @@ export class LogCursor {
     const [target, settled] = await log.atLeader(async at => [at, await log.settled(at)] as const)
     const { logStartOffset, logEndOffset, producers } = settled
     log.learn(settled)
-    if (logEndOffset !== this.#end && this.#end >= 0) this.#late.moved(logEndOffset)
+    if (logEndOffset !== this.#end && this.#end >= 0) this.late.moved(logEndOffset)
     const damage = facts.get('damage')
     if (damage !== undefined && logStartOffset < logEndOffset) throw new LogDamaged(damage)
     await facts.remove('damage')
@@ -283,7 +258,7 @@ export class LogCursor {
 
   /** Gives up the position if the log has moved. */
   async poll(): Promise<void> {
-    const logEnd = await this.log.logEnd(this.#located()).catch(() => undefined)
+    const logEnd = await this.log.logEnd(this.target).catch(() => undefined)
     if (logEnd !== this.#end) this.forgetPosition()
   }
 
@@ -298,120 +273,44 @@ export class LogCursor {
     return id
   }
 
-  /** Appends batches of consecutive offsets, beginning at the position. No request is in flight when it settles. */
-  async produce(batches: Batches, options: ProduceOptions): Promise<void> {
-    const run = this.#beginRun(this.#producerId ?? (await this.register()), options)
-    const inFlight: Promise<void>[] = []
-    try {
-      for await (const batch of batches) {
-        // Without producer state the leader accepts any sequence, so a batch would take the place of a refused one.
-        // An old batch goes alone too. The next owner could not tell that it may still arrive, and expire the producer.
-        const mayPipeline = run.isGuarded && this.#isRecent(batch.maxTimestamp)
-        while (inFlight.length >= (mayPipeline ? BATCHES_IN_FLIGHT_MAX : 1)) await inFlight.shift()
-        if (run.errors.length > 0) break
-        if (inFlight.length === 0) run.isGuarded = this.#isGuarded()
-        inFlight.push(new Promise(ended => this.#send(run, batch, ended)))
-      }
-    } catch (error) {
-      run.errors.push(error)
-    }
-    await Promise.all(inFlight)
-    await this.#endRun(run)
-  }
-
-  /** As `produce`, without its promises. It needs a position, and calls `ended` with `result` or a promise of it. */
-  produceOne<T>(
-    batch: BatchWrite,
-    options: ProduceOptions,
-    result: T,
-    ended: (outcome: MaybePromise<T>) => void,
-  ): void {
-    if (this.#producerId === undefined) return ended(resolvedTo(result, this.produce([batch], options)))
-    const run = this.#beginRun(this.#producerId, options)
-    this.#send(run, batch, () => ended(this.#endRun(run) ?? result))
-  }
-
-  #beginRun(producerId: bigint, { traffic, signal }: ProduceOptions): Run {
-    const target = this.#located()
-    const lane = this.#options.requests.produceLane(target, traffic)
+  /** A run of batches begins at the position. `drain` waits for its `endRun`. */
+  beginRun(traffic: Traffic): ProduceLane {
+    const lane = this.#options.requests.produceLane(this.target, traffic)
     this.#isWriting = true
-    return {
-      cursor: this,
-      target,
-      lane,
-      producerId,
-      signal,
-      errors: [],
-      nextOffset: this.#end,
-      sentEnd: this.#end,
-      isLost: false,
-      isGuarded: this.#isGuarded(),
-      wrongOffset: undefined,
-    }
+    return lane
   }
 
-  /** Never throws. It calls `ended` when the batch is acknowledged, or the run has its error. */
-  #send(run: Run, batch: BatchWrite, ended: () => void): void {
-    const { target, producerId, errors } = run
-    try {
-      run.signal?.throwIfAborted()
-      if (batch.baseOffset !== run.nextOffset)
-        throw new RangeError(`offset ${batch.baseOffset} is not ${run.nextOffset}`)
-      run.isGuarded &&= this.#isRecent(batch.maxTimestamp)
-      // Another replica of the source can have records in a gap that late markers will fill.
-      const mayCollide = !run.isGuarded || this.#late.hasUnguarded
-      if (!this.isSettled && (mayCollide || !this.#beginsRecently(batch))) throw new MustWait(this.lateMs)
-      stampBatch(batch.bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
-    } catch (error) {
-      errors.push(error)
-      return ended()
-    }
-    this.#sequence = incrementSequence(this.#sequence, batch.count)
-    run.nextOffset += batch.count
-    run.lane.submit({ target, index: target.partition, records: batch.bytes, run, batch, ended }, LogCursor.#caller)
+  /** Gives the batch the producer's next sequences. */
+  stamp({ bytes, count }: BatchWrite, producerId: bigint): void {
+    stampBatch(bytes, { producerId, producerEpoch: 0, sequence: this.#sequence })
+    this.#sequence = incrementSequence(this.#sequence, count)
   }
 
-  static readonly #caller: LaneCaller<SentBatch, Produced> = {
-    permit: ({ run, batch }) => {
-      if (run.errors.length > 0) throw new Error('an earlier batch has failed')
-      run.cursor.#permit()
-      run.cursor.#late.sending()
-      run.sentEnd = batch.baseOffset + batch.count
-    },
-    resolve: (result, { run, batch, ended }) => {
-      run.cursor.#acknowledge(batch, result, run)
-      ended()
-    },
-    reject: (error, { run, batch, ended }) => {
-      run.isLost ||= mayArriveLate(error)
-      run.errors.push(refusalOf(error, batch.baseOffset, PRODUCE_REMEDIES))
-      ended()
-    },
+  /** Moves the position over a batch that the leader has appended at its offset. */
+  acknowledge({ baseOffset, count, maxTimestamp }: BatchWrite): void {
+    this.late.appended()
+    this.#lastTimestamp = maxTimestamp
+    this.#recordsEnd = baseOffset + count
+    this.#advance(baseOffset + count)
   }
 
-  /** Undefined if the run has succeeded. */
-  #endRun({ target, errors, isLost, isGuarded, sentEnd, wrongOffset }: Run): Promise<never> | undefined {
-    if (isLost) this.#late.lost(sentEnd, isGuarded ? 'batches' : 'unguarded')
+  /** No request of the run is in flight. A run that has failed at a leader gives up the position. */
+  endRun(failedAt: Target | undefined): void {
     this.#endWrite()
-    if (errors.length === 0) return undefined
-    this.#markUnconfirmed(target)
-    const damage = errors.find(error => error instanceof LogDamaged)
-    return damage ? this.#misplaced(damage, wrongOffset) : Promise.reject(errors[0])
+    if (failedAt) this.#markUnconfirmed(failedAt)
   }
 
-  /**
-   * A restarted leader can recall a producer that it had expired, and take a batch for the repetition of a deleted
-   * filler. If that filler has no timestamp, only the log start offset shows that nothing was appended there.
-   */
-  async #misplaced(damage: LogDamaged, offset = Number.POSITIVE_INFINITY): Promise<never> {
-    if (offset < this.log.logStartOffset && offset < (await this.log.refresh()).logStartOffset)
-      throw new Error(`the leader has taken a batch for the repetition of the deleted offset ${offset}`)
-    throw await this.#stored(damage)
+  /** If the write fails, the tail of the log still shows the damage to the next `locate`. */
+  async storeDamage(damage: LogDamaged): Promise<LogDamaged> {
+    await this.facts.save('damage', damage.message).catch(error => {
+      this.#options.logger.warn('the damage of a mirror could not be stored', { error: messageOf(error) })
+    })
+    return damage
   }
 
   /** Throws unless this node may fill the gap at the position now. */
   assertMayFill(): void {
-    const { gapWaitMs } = this.#late
+    const { gapWaitMs } = this.late
     if (gapWaitMs === 0 && !this.#isOutdated()) return
     // The position is read again after the wait.
     this.forgetPosition()
@@ -420,15 +319,15 @@ export class LogCursor {
 
   /** Appends markers in a gap that ends at `gapEnd`. Markers have no sequence, so only the log shows the result. */
   async mark(markers: Markers, gapEnd: number): Promise<void> {
-    const target = this.#located()
+    const target = this.target
     const permit = () => {
       this.permit()
-      this.#late.sending()
+      this.late.sending()
     }
     const failed = (error: unknown) => {
       this.#markUnconfirmed(target)
       if (mayArriveLate(error)) {
-        this.#late.lost(this.#end + markers.count, 'unguarded')
+        this.late.lost(this.#end + markers.count, 'unguarded')
         this.interruptions++
       }
       throw refusalOf(error, this.#end, MARKER_REMEDIES)
@@ -459,7 +358,7 @@ export class LogCursor {
     count: number,
     { gapEnd, isReplicated, seen }: { gapEnd: number; isReplicated: boolean; seen?: MarkedLog },
   ): Promise<void> {
-    const target = this.#located()
+    const target = this.target
     const [offset, position] = [this.#end, this.#position]
     this.#markUnconfirmed(target)
     const [logEnd, bytes] = await Promise.all([
@@ -480,13 +379,13 @@ export class LogCursor {
 
   /** The log end offset at the leader of the position. */
   logEnd(): Promise<number> {
-    return this.log.logEnd(this.#located())
+    return this.log.logEnd(this.target)
   }
 
   /** The only way in which client mode removes records. */
   async deleteBelow(offset: number, evidence: StartEvidence): Promise<void> {
     try {
-      const target = this.#located()
+      const target = this.target
       const { name } = target
       const from = this.log.state().logStartOffset
       checkStart(name, offset, evidence)
@@ -518,27 +417,6 @@ export class LogCursor {
     if (fromOffset < logEndOffset) this.uncomparedFrom = Math.min(fromOffset, this.uncomparedFrom ?? fromOffset)
   }
 
-  #acknowledge(batch: BatchWrite, { baseOffset, isDuplicate }: Produced, run: Run): void {
-    const { errors } = run
-    const lastOffset = batch.baseOffset + batch.count - 1
-    // The leader compares only sequences. The batch that it has may hold other records.
-    if (isDuplicate) errors.push(new Error(`an earlier request has appended offsets ${baseOffset} and later`))
-    else if (baseOffset !== batch.baseOffset) {
-      run.wrongOffset ??= baseOffset
-      const cause =
-        baseOffset > batch.baseOffset
-          ? `another client or a delayed request has written offsets ${batch.baseOffset} to ${baseOffset - 1}`
-          : 'the destination has lost acknowledged records'
-      const finding = `the source's offsets ${batch.baseOffset} to ${lastOffset} were appended at offset ${baseOffset}`
-      errors.push(damageOf(`${finding}, because ${cause}`))
-    } else if (errors.length === 0) {
-      this.#late.appended()
-      this.#lastTimestamp = batch.maxTimestamp
-      this.#recordsEnd = lastOffset + 1
-      this.#advance(lastOffset + 1)
-    }
-  }
-
   #markUnconfirmed({ leaderEpoch }: Target): void {
     this.#take({ kind: 'unconfirmed', leaderEpoch })
   }
@@ -561,33 +439,7 @@ export class LogCursor {
   }
 
   #damaged(finding: string): Promise<LogDamaged> {
-    return this.#stored(damageOf(finding))
-  }
-
-  /** If the write fails, the tail of the log still shows the damage to the next `locate`. */
-  async #stored(damage: LogDamaged): Promise<LogDamaged> {
-    await this.facts.save('damage', damage.message).catch(error => {
-      this.#options.logger.warn('the damage of a mirror could not be stored', { error: messageOf(error) })
-    })
-    return damage
-  }
-
-  /**
-   * True if the leader, and any replica that replaces it, checks the producer's sequences. A replica rebuilds that
-   * state from the batches that it has.
-   */
-  #isGuarded(): boolean {
-    return this.#isRecent(this.#lastTimestamp) && this.#recordsEnd > this.log.logStartOffset
-  }
-
-  /** Kafka expires a producer by the timestamp of its last record, not by the time of the append. */
-  #isRecent(timestamp: number): boolean {
-    return this.#options.clock.nowMs() - timestamp < this.#options.producerIdExpirationMs / 2
-  }
-
-  /** The late batch of a previous owner may hold only the first records of this one. */
-  #beginsRecently({ bytes }: BatchWrite): boolean {
-    return this.#isRecent(Number(readBatchHeader(bytes, 0).baseTimestamp))
+    return this.storeDamage(damageOf(finding))
   }
 
   #isOutdated(): boolean {
@@ -603,11 +455,4 @@ export class LogCursor {
     this.#ownerIn = version
     return true
   }
-
-  #located(): Target {
-    if (!this.#target) throw new Error('the log end must be read again')
-    return this.#target
-  }
 }
-
-const mayArriveLate = (error: unknown): boolean => !(error instanceof NotSent || error instanceof BrokerError)

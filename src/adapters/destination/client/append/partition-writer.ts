@@ -28,6 +28,7 @@ import { GapMarkers, type GapMarkersOptions } from './gap-markers.ts'
 import { KeylessRecords } from './keyless-records.ts'
 import { ReplicatedLog } from './leader-log.ts'
 import { type LogCursor, MustWait } from './log-cursor.ts'
+import { produce, produceOne } from './produce-run.ts'
 import { returnedFillersEnd, type StartFill } from './start-fill.ts'
 import { searchableStart, wouldRoll } from './time-search.ts'
 import { damageOf, isFatal, isRefused, LogDamaged, WriteRefused } from './write-failures.ts'
@@ -279,7 +280,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
       !isolatesFirst && isLive(writes, batchBytesMax) && asOneBatch(writes, { batchBytesMax, codec: this.#codec })
     if (!single)
       return ended(this.#writeAll(isolatesFirst ? [writes.slice(0, 1), writes.slice(1)] : [writes], supervisor))
-    this.#cursor.produceOne(single, { traffic: 'live', signal: supervisor?.signal }, APPENDED, ended)
+    produceOne(this.#cursor, single, { traffic: 'live', signal: supervisor?.signal }, APPENDED, ended)
   }
 
   /** The writes of one part can be merged. */
@@ -523,7 +524,7 @@ export class PartitionWriter extends ReplicatedLog implements MirrorLog {
     }
     await this.#options.merger.send(run, { batchBytesMax, codec: this.#codec }, async (batches, count) => {
       const traffic = count >= SMALL_BATCHES_MIN ? 'small-batches' : isLive(run, batchBytesMax) ? 'live' : 'records'
-      await this.#cursor.produce(fitting(batches), { traffic, signal })
+      await produce(this.#cursor, fitting(batches), { traffic, signal })
       if (!tooLarge) return
       throw new WriteRefused(
         `the record at offset ${tooLarge.baseOffset} needs a batch of ${tooLarge.bytes.length} bytes, but the mirror ` +

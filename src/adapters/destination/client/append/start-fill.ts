@@ -6,6 +6,7 @@ import { FILLER_RECORDS_MAX, fillerBatch, withTimestamp } from '../records/fille
 import type { BatchWrite } from '../records/plan-writes.ts'
 import type { BrokerPace } from './broker-pace.ts'
 import type { LogCursor } from './log-cursor.ts'
+import { produce } from './produce-run.ts'
 
 export interface Fill {
   readonly offset: number
@@ -87,7 +88,7 @@ export class StartFill {
     while (cursor.end < offset) {
       const to = Math.min(offset, cursor.end + Math.min(ROUND_OFFSETS, this.#pace.perSecond))
       await this.#pace.take(cursor.leader, to - cursor.end, signal)
-      await cursor.produce(this.#batches(cursor.end, to, fill), { traffic: 'fillers', signal })
+      await produce(cursor, this.#batches(cursor.end, to, fill), { traffic: 'fillers', signal })
       // The last batch stays, because a new replica rebuilds the producer's state from it.
       if (cursor.end - cursor.log.state().logStartOffset > UNDELETED_MAX)
         await cursor.deleteBelow(cursor.end - 1, evidence)

@@ -3,6 +3,7 @@
 import { isRefusal } from '../../../../broker/metadata/missing-permission.ts'
 import { BrokerError } from '../../../../kafka/client/broker-error.ts'
 import { ErrorCode } from '../../../../kafka/protocol/errors.ts'
+import { NotSent } from './request-lane.ts'
 
 /** Retrying cannot help. The log is intact, so the mirror can be resumed once the cause is removed. */
 export class WriteRefused extends Error {}
@@ -23,6 +24,9 @@ export const isFatal = (error: unknown): error is WriteRefused | LogDamaged =>
 /** Also true for a missing permission, which a mirror waits for but a stop must not. */
 export const isRefused = (error: unknown): boolean =>
   error instanceof WriteRefused || (error instanceof BrokerError && isRefusal(error.errorCode))
+
+/** True if a request has failed without a response, so that the leader may still append it. */
+export const mayArriveLate = (error: unknown): boolean => !(error instanceof NotSent || error instanceof BrokerError)
 
 const NO_MARKERS =
   'Offset gaps are filled with transaction markers, which need Kafka 3.8 and the Alter permission on the cluster. ' +
