@@ -7,6 +7,7 @@ import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF } from '../fakes/planned-halves.ts'
 import { responded, runAction } from '../fakes/reversed-peers.ts'
 import { aclText } from '../ports/acl-names.ts'
+import { SourceError } from '../ports/index.ts'
 
 function assertAclsOf(user: string, { cluster }: PeerCluster, expected: readonly string[]): void {
   const found = aclsOf(cluster).filter(({ principal }) => principal === `User:${user}`)
@@ -399,4 +400,63 @@ test('a reverse refuses an unrecorded ACL that was revoked with its topic after 
   await pair.sync()
   await pair.act(east, 'truncate-and-restore', { selection })
   match((await responded(pair, runAction(east, REVERSE, { selection })))?.errorMessage ?? '', /--accept ACCESS_REVOKED/)
+})
+
+for (const times of [0, 1])
+  test(`after ${times} switches, copies outside the selection are reported, and their deletion revokes nothing`, async t => {
+    const scope = { 'acl.sync.scope': 'ALL' }
+    const pair = await linked(t, { eastHalf: { ...PRIMARY_HALF, ...scope }, westHalf: { ...STANDBY_HALF, ...scope } })
+    const { east, west } = pair
+    const outside = ['ALLOW hr READ TOPIC hr.pay', 'ALLOW hr READ TOPIC hr.*', 'ALLOW ops ALTER CLUSTER kafka-cluster']
+    for (const { cluster } of [east, west]) cluster.addTopic('hr.pay', 1)
+    createAcls(east, ...outside)
+    await pair.sync()
+    if (times > 0) await pair.act(west, REVERSE)
+    for (const side of [east, west]) await configure(side, 'acl.sync.scope', 'SELECTION')
+    await pair.sync()
+    deepEqual(listed(west)?.sort(), ['DELETE User:hr hr.', 'DELETE User:hr hr.pay', 'DELETE User:ops kafka-cluster'])
+    deleteAcls(west, ...outside)
+    await pair.sync()
+    if (times === 0) await pair.act(west, REVERSE)
+    await pair.act(east, REVERSE)
+    for (const acl of outside) deepEqual(pair.has(acl), [true, false], acl)
+  })
+
+test("a switch is refused while the primary's ACLs cannot be read, because it may have revoked one", async t => {
+  const pair = await linked(t)
+  const { east, west } = pair
+  await pair.act(west, REVERSE)
+  const open = west.asSource.open.bind(west.asSource)
+  const describeAcls = () => Promise.reject(new SourceError('timeout', 'DescribeAcls has timed out'))
+  west.asSource.open = (...given) => ({ ...open(...given), describeAcls })
+  await east.start()
+  deleteAcls(west, GRANTS[0])
+  await pair.sync()
+  const row = await responded(pair, runAction(east, REVERSE, ALL))
+  match(row?.errorMessage ?? '', /DescribeAcls has timed out.*--accept ACCESS_REVOKED/)
+  const checking = east.engine.cutovers.check('twin', ALL)
+  await pair.pass(20_000, 1000)
+  equal((await checking).checks.find(({ name }) => name === 'acls')?.status, 'FAILED')
+  await pair.act(east, REVERSE, { ...ALL, accept: ['ACCESS_REVOKED'] })
+})
+
+test('the ACL of a principal of one site keeps its topic closed at a standby that allows access without an ACL', async t => {
+  const westHalf = { ...STANDBY_HALF, 'acl.sync.site.principals': 'User:app-east,User:app-west' }
+  const pair = await linked(t, { westHalf })
+  const { east, west } = pair
+  for (const { cluster } of [east, west]) cluster.acls = { kind: 'acls', acls: aclsOf(cluster), allowsIfNoAcl: true }
+  deleteAcls(east, GRANTS[3])
+  east.cluster.addTopic('shop.c', 1)
+  createAcls(east, 'ALLOW app-east READ TOPIC shop.c')
+  createAcls(west, 'ALLOW app-west READ GROUP open-at-east')
+  await west.start()
+  await pair.sync()
+  await pair.sync()
+  const placeholder = ['ALLOW app-east READ TOPIC shop.c 0.0.0.0']
+  assertAclsOf('app-east', west, placeholder)
+  assertAclsOf('app-west', east, [])
+  match(await pair.warnings(west, 'ACCESS_LOST'), /User:app-east loses Read on the topic shop\.c/)
+  await pair.act(west, REVERSE, { ...ALL, accept: ['ACCESS_LOST'] })
+  assertAclsOf('app-east', west, placeholder)
+  assertAclsOf('app-east', east, ['ALLOW app-east READ TOPIC shop.c'])
 })

@@ -2,6 +2,7 @@
 import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CutoverSettings } from '../../../core/vocabulary/cutover-settings.ts'
+import { finding } from '../../../core/vocabulary/findings.ts'
 import { howToAccept } from '../../../core/vocabulary/losses.ts'
 import type { WarningCode } from '../../../core/vocabulary/warning-codes.ts'
 import type { Finding } from '../../api/cutover-api.ts'
@@ -50,6 +51,8 @@ export interface AccessFindings {
   /** The readiness report omits these, because revoking access at the source is a normal step of a migration. */
   readonly revoked: Finding[]
   readonly revokedUsers: Finding[]
+  /** Set if the link syncs ACLs, and those of a cluster cannot be read. A revocation may then be missing here. */
+  readonly uncompared: Finding | undefined
   /** The revocations that a planned move back to a former primary would undo. */
   readonly blockers: Finding[]
 }
@@ -128,6 +131,7 @@ export async function accessFindings(
           ),
         ]
       : []
+  const uncompared = syncsAcls(configs, sides) ? unknownRevocations([source.rules, destination.rules]) : undefined
   // Without ACL sync, the operator provides the destination's ACLs, possibly for other principals.
   const mustKeepAccess = comparison.lockout === 'FAILED' && syncsAcls(configs, sides)
   return {
@@ -140,10 +144,18 @@ export async function accessFindings(
     users: compareUnmoved(ofUsers),
     revokedUsers: revokedUsers(ofUsers),
     revoked,
-    blockers: revoked
+    uncompared,
+    blockers: [...revoked, ...(uncompared ? [uncompared] : [])]
       .filter(({ code }) => sides.isFormerPrimary && code === 'ACCESS_REVOKED')
       .map(one => refused(one, 'ACCESS_REVOKED')),
   }
+}
+
+function unknownRevocations(rules: readonly AccessRules[]): Finding | undefined {
+  const reason = rules.find(one => one.kind === 'unknown')?.reason
+  if (reason === undefined) return undefined
+  const message = `This cluster may have ACLs that the source has revoked, because the ACLs could not be read: ${reason}.`
+  return { ...finding('WARNING', 'ACLs', message), code: 'ACCESS_REVOKED' }
 }
 
 /** True if either half of the link syncs ACLs. */

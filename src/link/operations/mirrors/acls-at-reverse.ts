@@ -19,10 +19,7 @@ interface AclRequest extends Acceptance {
   readonly reverses: boolean
 }
 
-/**
- * Syncs the ACLs once more, and resolves to why the action would still undo a revocation or lock out a user. Never
- * rejects. The comparison of the clusters reports ACLs that cannot be read.
- */
+/** Syncs the ACLs once more, and resolves to why the action could still undo a revocation or lock out a user. */
 export async function aclBlocker(context: Context, linkId: Uuid, request: AclRequest): Promise<Warning | undefined> {
   const { clock, desired } = context
   const runtime = context.runtime(linkId)
@@ -52,7 +49,8 @@ export async function aclBlocker(context: Context, linkId: Uuid, request: AclReq
   return await compare()
 }
 
-function revocationIn({ revoked }: AccessFindings): Warning | undefined {
+function revocationIn({ revoked, uncompared }: AccessFindings): Warning | undefined {
+  if (uncompared) return { code: 'ACCESS_REVOKED', message: uncompared.message }
   const message =
     'This cluster has ACLs that the source has revoked. lockstep drill prints the commands that delete them.'
   return revoked.some(({ code }) => code === 'ACCESS_REVOKED') ? { code: 'ACCESS_REVOKED', message } : undefined

@@ -40,19 +40,27 @@ export function primaryOf({ before, sides }: RoundSides, acl: AclBinding): AclSt
   return (now === 'remote' && earlier !== 'both') || (now === 'none' && !sides.peer) ? 'remote' : 'shared'
 }
 
+interface TopicParts {
+  readonly destination: Pick<Destination, 'topicNames'>
+  readonly configs: LinkConfigs
+}
+
+/** This cluster's topics that the link neither mirrors nor selects. */
+export function otherTopics({ destination, configs }: TopicParts, sides: PrimarySides): string[] {
+  const own = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
+  const isLinked = (name: string): boolean =>
+    sides.topic(name) !== undefined || isSelected(own, name) || isSelected(sides.peerSelection, name)
+  return destination.topicNames().filter(name => !isNeverMirrored(name) && !isLinked(name))
+}
+
 /**
  * This cluster stays the primary of the topics outside the link. The result is true for an entry that their clients may
  * need: one that covers such a topic, one for the groups and transactional ids of its users, or one on the cluster.
  */
 export function servesOtherTopics(
-  { destination, configs }: { readonly destination: Pick<Destination, 'topicNames'>; readonly configs: LinkConfigs },
-  sides: PrimarySides,
+  others: readonly string[],
   here: readonly AclBinding[],
 ): (acl: AclBinding) => boolean {
-  const own = parseNameFilters(configs.must('auto.create.mirror.topics.filters'), 'topicFilters')
-  const isLinked = (name: string): boolean =>
-    sides.topic(name) !== undefined || isSelected(own, name) || isSelected(sides.peerSelection, name)
-  const others = destination.topicNames().filter(name => !isNeverMirrored(name) && !isLinked(name))
   const coversOther = (acl: AclBinding): boolean =>
     aclResourceTypes[acl.resourceType] === 'TOPIC' && others.some(topic => coversName(acl, topic))
   return acl => {

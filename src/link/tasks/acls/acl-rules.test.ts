@@ -30,7 +30,8 @@ const ORIGINAL = { at: 'here', record: 'common' } as const
 
 const CASES: Record<AclRuleName, readonly [Partial<AclState>, string]> = {
   removedWideCopy: [{ record: 'owned', isTooWide: true }, 'leave'],
-  ofOtherSite: [{ isOfOneSite: true }, 'leave'],
+  closedByOtherSite: [{ isOfOneSite: true }, 'leave'],
+  ofOtherSite: [{ isOfOneSite: true, primary: 'local' }, 'leave'],
   covered: [{ isCovered: true, isDeny: true, harmsStopped: true }, 'leave'],
   denyOfStopped: [{ isDeny: true, harmsStopped: true, primary: 'local' }, 'withhold'],
   onlyAtStandby: [{ primary: 'local', isTooWide: true }, 'leave'],

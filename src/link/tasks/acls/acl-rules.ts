@@ -22,7 +22,7 @@ export interface AclState {
   readonly isOnTopics: boolean
   /** The previous round has not seen it at the source. */
   readonly isNew: boolean
-  /** Its pattern reaches beyond the selection. */
+  /** Its pattern reaches beyond the selection, or lies outside it. */
   readonly isTooWide: boolean
   /** This cluster has it only as a part of a wider entry, which the link has not created. */
   readonly isCovered: boolean
@@ -63,6 +63,8 @@ const wideCopy = { record: 'owned', isTooWide: true, isDeny: false } as const
 export const ACL_RULES = {
   // Only the source has the entry.
   removedWideCopy: { when: { at: 'source', ...wideCopy }, action: 'leave' },
+  // A cluster that allows access without an ACL gets a placeholder, or every client could use the resource.
+  closedByOtherSite: { when: { at: 'source', isOfOneSite: true, isDeny: false, primary: 'remote', isTooWide: false }, action: 'leave' },
   ofOtherSite: { when: { at: 'source', isOfOneSite: true, isDeny: false }, action: 'leave' },
   // A copy would outlive the revocation of the wider entry.
   covered: { when: { at: 'source', isCovered: true }, action: 'leave' },

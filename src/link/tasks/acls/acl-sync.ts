@@ -145,11 +145,14 @@ function isOriginal({ desired, destination, linkId, filters }: AclSyncParts, acl
 }
 
 /** Drops the records about differences that no longer exist. */
-async function forgetSettled(parts: AclSyncParts, { isThere, isHere }: AclVerdicts): Promise<void> {
+async function forgetSettled(parts: AclSyncParts, { isThere, isHere, isOutside }: AclVerdicts): Promise<void> {
   const { desired, linkId } = parts
+  const { peer, isPrimary } = parts.sides()
+  // The operator is asked to delete the peer's copy of such an entry, which must not count as a revocation.
+  const hasLeftLink = (acl: AclBinding): boolean => peer !== undefined && isOutside(acl) && (isPrimary || isThere(acl))
   await forgetCommon(
     parts,
-    desired.commonAcls(linkId).filter(acl => !isThere(acl) && !isHere(acl)),
+    desired.commonAcls(linkId).filter(acl => (!isThere(acl) && !isHere(acl)) || hasLeftLink(acl)),
   )
   const settled = desired
     .keptAcls(linkId)
@@ -238,7 +241,7 @@ interface Comparison {
 
 /** A DENY is created before the ALLOW entries that it limits and deleted after them, so no step widens access. */
 async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<TaskError[]> {
-  const { atSource, present, isIgnored, verdicts } = comparison
+  const { atSource, present, isIgnored, allowsIfNoAcl, verdicts } = comparison
   const { access } = verdicts
   const wanted = atSource.filter(acl => isAclSelected(parts.filters, acl))
   const absent = wanted.filter(acl => !present.has(aclText(acl)))
@@ -252,7 +255,13 @@ async function reconcile(parts: AclSyncParts, comparison: Comparison): Promise<T
 
   const unenforced = [...ignored.filter(isDeny), ...refusedDenies]
   const withheld = new Set(selected.filter(acl => unenforced.some(deny => limits(deny, acl))))
-  const placeholders = [...ignored, ...withheld].map(placeholderOf).filter(acl => access.closedBy(acl) === undefined)
+  const ofOtherSite = creations.flatMap(({ rule, acl }) => {
+    const staysClosed = rule === 'ofOtherSite' && present.has(aclText(placeholderOf(acl)))
+    return allowsIfNoAcl && !isPlaceholder(acl) && (rule === 'closedByOtherSite' || staysClosed) ? acl : []
+  })
+  const placeholders = [...ignored, ...withheld, ...ofOtherSite]
+    .map(placeholderOf)
+    .filter(acl => access.closedBy(acl) === undefined)
   const allows = supported.filter(acl => !isDeny(acl) && !withheld.has(acl))
   const refusedOthers = await createMissing(parts, [...placeholders, ...allows], present)
   await adoptFenceAllows(parts, allows)

@@ -1,11 +1,12 @@
 /** Derives the state of each ACL from both clusters and the link's records, and looks up its rule in `acl-rules.ts`. */
 import type { Uuid } from '../../../core/uuid.ts'
+import { isConnectStatus } from '../../../core/vocabulary/connect-topics.ts'
 import type { LinkConfigs } from '../../config/link-configs.ts'
-import { aclText, formatAcl } from '../../ports/acl-names.ts'
+import { aclResourceTypes, aclText, formatAcl } from '../../ports/acl-names.ts'
 import type { AclBinding } from '../../ports/index.ts'
 import type { EngineParts } from '../engine-parts.ts'
-import { isDeposed, primaryOf, type RoundSides, servesOtherTopics, topicsOf } from './acl-direction.ts'
-import { coveringAmong } from './acl-patterns.ts'
+import { isDeposed, otherTopics, primaryOf, type RoundSides, servesOtherTopics, topicsOf } from './acl-direction.ts'
+import { coveringAmong, isWide } from './acl-patterns.ts'
 import { ACL_RULES, type AclRule, type AclRuleName, type AclState, ruleFor } from './acl-rules.ts'
 import { type Narrowing, narrowingOf } from './acl-scope.ts'
 import { linkScope, peerNodesOf, sitePrincipalsOf } from './link-scope.ts'
@@ -57,7 +58,7 @@ function reasonOf(rule: AclRuleName, topic: string, cause: AclVerdict | undefine
     case 'copyInUse':
       return `It could reduce access to the stopped mirror "${topic}".`
     case 'notNarrowed':
-      return "It would grant access outside the link's selection, and cannot be narrowed. Grant the application its own names or prefix."
+      return "It would grant access outside the link's selection, and cannot be narrowed. Replace it at the source with the application's own names or prefix."
     case 'deletedCopy':
     case 'deletedHere':
       return DELETED_HERE
@@ -83,6 +84,8 @@ export class AclVerdicts {
   readonly narrowed: Narrowing
   /** The wider entries of this cluster that include the entry, and that the link has not created. */
   readonly coveringHere: (acl: AclBinding) => AclBinding[]
+  /** True for an entry on the cluster, or only on topics outside the selection. The scope ALL has no such entry. */
+  readonly isOutside: (acl: AclBinding) => boolean
   readonly #coveringThere: (acl: AclBinding) => AclBinding[]
   readonly #parts: VerdictParts
   readonly #facts: AclFacts
@@ -107,13 +110,23 @@ export class AclVerdicts {
     ])
     const copiesAll = configs.must('acl.sync.scope') === 'ALL'
     this.#ofOneSite = new Set([...sitePrincipalsOf(configs, sides), ...(copiesAll ? [] : peerNodesOf(sides))])
-    this.narrowed = copiesAll ? () => undefined : narrowingOf(linkScope(parts, sides))
+    const selection = linkScope(parts, sides)
+    this.narrowed = copiesAll ? () => undefined : narrowingOf(selection)
     this.coveringHere = coveringAmong(here.acls.filter(acl => this.narrowed(acl) && !desired.ownsAcl(linkId, acl)))
     this.#coveringThere = coveringAmong(there.filter(this.narrowed))
-    this.#servesOthers = servesOtherTopics(parts, sides, here.acls)
+    const others = otherTopics(parts, sides)
+    this.#servesOthers = servesOtherTopics(others, here.acls)
     const isFollowing = (topic: string): boolean => sides.isStandby && isDeposed(sides.topic(topic))
     const stopped = stoppedMirrors(parts, linkId).filter(({ topic }) => !isFollowing(topic))
     this.access = new StoppedMirrorAccess(stopped, here)
+    const otherNames = new Set(others)
+    this.isOutside = acl => {
+      const [type, name] = [aclResourceTypes[acl.resourceType], acl.resourceName]
+      if (copiesAll || (type !== 'TOPIC' && type !== 'CLUSTER')) return false
+      if (isWide(acl)) return this.narrowed(acl)?.length === 0
+      const isOther = type === 'CLUSTER' || (otherNames.has(name) && !isConnectStatus(name, selection.mirrored))
+      return isOther && this.access.governedBy(acl) === undefined
+    }
   }
 
   /** True if the cluster has the entry itself, or a wider one that the link narrows to it. */
@@ -181,7 +194,7 @@ export class AclVerdicts {
     const { desired, linkId } = this.#parts
     return desired
       .ownedAcls(linkId)
-      .filter(acl => this.narrowed(acl) && this.#here.has(aclText(acl)) && !isPlaceholder(acl))
+      .filter(acl => this.#isTooWide(acl) && this.#here.has(aclText(acl)) && !isPlaceholder(acl))
       .map(acl => this.#judge(this.isThere(acl) ? 'both' : 'here', acl))
       .filter(({ fails }) => fails === 'ACL_TOO_WIDE')
       .flatMap(verdict => {
@@ -189,6 +202,10 @@ export class AclVerdicts {
         const missing = this.narrowed(verdict.acl)?.filter(acl => !this.isHere(acl)) ?? []
         return [...missing.map((acl): AclVerdict => ({ ...verdict, change: 'CREATE', acl, reason })), verdict]
       })
+  }
+
+  #isTooWide(acl: AclBinding): boolean {
+    return this.narrowed(acl) !== undefined || this.isOutside(acl)
   }
 
   #recordOf(acl: AclBinding): AclState['record'] {
@@ -215,7 +232,7 @@ export class AclVerdicts {
       hasPeer: sides.peer !== undefined,
       isOnTopics: topics.length > 0,
       isNew: isNew?.(acl) === true,
-      isTooWide: this.narrowed(acl) !== undefined,
+      isTooWide: this.#isTooWide(acl),
       isCovered: this.coveringHere(acl).length > 0 && !this.#here.has(aclText(acl)),
       isOfLockstep: this.#ofLockstep.has(acl.principal),
       isOfOneSite: this.#ofOneSite.has(acl.principal),
