@@ -39,7 +39,7 @@ async function acquire(descriptor: number, directory: string): Promise<void> {
   const inUse = (by: string): Error =>
     new Error(`the data directory ${directory} is in use by ${by}. Stop that process, or use another directory`)
   const isVisible = pid > 0 && isAlive(pid) && (await identityOf(pid)) === holder
-  // Earlier releases take no kernel lock, so only the file's content shows that such a node is running.
+  // An earlier release may hold no kernel lock. Only the file's content then shows that this node must refuse to start.
   if (isVisible && (!isLocked || holder !== own)) throw inUse(`process ${pid}`)
   if (!isLocked) throw inUse(pid > 0 ? `process ${pid} of another container or host` : 'a Kafka broker or another node')
   ftruncateSync(descriptor)

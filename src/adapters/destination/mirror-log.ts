@@ -37,7 +37,6 @@ export interface LogReclaim {
 
 export class LocalMirrorLog implements MirrorLog, LockstepLog {
   readonly ledBy = 'node'
-  readonly canResetProducers = true
   readonly #replicas: MirrorContext & Pick<ReplicaSet, 'lookup'>
   readonly #reclaim: LogReclaim | undefined
   readonly #diskSlots: ByteBudget

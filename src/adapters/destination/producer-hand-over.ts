@@ -40,8 +40,6 @@ export interface KafkaReplicas extends Pick<HandOver, 'plan' | 'deposeOtherNodes
   replicaAhead(topicId: Uuid, partition: number, offset: number): Promise<string | undefined>
   /** Makes this node the leader, and the only node among the replicas. */
   takeOver(topicId: Uuid): Promise<void>
-  /** True if a replica may be on a node that would give the topic to the Kafka brokers despite its retry window. */
-  hasOlderReplica?(topicId: Uuid): Promise<boolean>
 }
 
 interface OpenedLog {
@@ -76,7 +74,7 @@ export function producerHandOver(cluster: ProducerHandOverOptions): HandOver & H
     async retriedPartitions(topicId, partitions, forwardingKey) {
       const retried = await mapAll(partitions, partition =>
         cluster.openLog(topicId, partition).then(
-          log => log.ledBy === 'node' && log.retryingProducerIds()?.some(id => isForwardedBy(forwardingKey, id)),
+          log => log.ledBy === 'node' && log.retryingProducerIds().some(id => isForwardedBy(forwardingKey, id)),
           // The leader is changing or does not respond. Its standby knows the producers too.
           () => true,
         ),
@@ -146,10 +144,7 @@ async function takeOverLogs(cluster: ProducerHandOverOptions, request: HandOverR
   const logs = await openLogs(cluster, request)
   // Clients may be writing to a partition that an operator has reassigned. It must not be fenced again.
   if (logs.length < startOffsets.length) return logs
-  const mustLead =
-    risksOfLeaders(cluster, forwardingKey, logs).length > 0 ||
-    (forwardedIds(forwardingKey, logs).length > 0 && (await cluster.brokers?.hasOlderReplica?.(topicId)))
-  if (!mustLead) return logs
+  if (risksOfLeaders(cluster, forwardingKey, logs).length === 0) return logs
   try {
     request.assertCoordinator()
     await cluster.brokers?.takeOver(topicId)
@@ -217,13 +212,11 @@ function largest(producerIds: readonly bigint[]): bigint {
   return highest
 }
 
-/** A Kafka leader rejects a marker with a lower epoch. Only its followers accept one. */
-const canReset = (log: OpenedLog['log']): log is LockstepLog => log.ledBy === 'node' && log.canResetProducers
-
 /** Call this after the followers have the whole log. Repeating it writes no second marker. */
 async function resetProducers(cluster: ProducerHandOverOptions, topicId: Uuid, opened: OpenedLog): Promise<void> {
   const { partition, log } = opened
-  if (!cluster.brokers || !canReset(log) || log.producerIdMax() < 0n) return
+  // A Kafka leader rejects a marker with a lower epoch. Only its followers accept one.
+  if (!cluster.brokers || log.ledBy !== 'node' || log.producerIdMax() < 0n) return
   // Each replica expires producers on its own schedule, so a follower can know ids that the leader has dropped.
   const atFollowers = await cluster.brokers.producerIds(topicId, partition)
   const ids = [...new Set([...log.producerIds(), ...atFollowers])].filter(id => cluster.mayUseProducerId(id))
@@ -240,7 +233,7 @@ const forwardedIds = (forwardingKey: string, logs: readonly OpenedLog[]): bigint
 
 /** Describes, in at most one text, the forwarded producers whose retries the leaders would not recognize. */
 function unrecognizedProducers(forwardingKey: string, logs: readonly OpenedLog[]): string[] {
-  const unable = logs.filter(({ log }) => log.ledBy === 'kafka' || log.retryingProducerIds() === undefined)
+  const unable = logs.filter(({ log }) => log.ledBy === 'kafka')
   const forwarded = new Set(forwardedIds(forwardingKey, unable))
   if (forwarded.size === 0) return []
   return [
@@ -256,7 +249,7 @@ function listedIds(ids: readonly bigint[]): string {
 
 /** Describes, in at most one text, the ids that need a marker in partitions whose leader cannot write one. */
 function unprotectedProducers(cluster: ProducerHandOverOptions, logs: readonly OpenedLog[]): string[] {
-  const unable = logs.filter(({ log }) => !canReset(log))
+  const unable = logs.filter(({ log }) => log.ledBy === 'kafka')
   const ids = [...new Set(unable.flatMap(opened => finalLog(cluster, opened).overlappingProducerIds))]
   if (ids.length === 0) return []
   return [

@@ -26,13 +26,8 @@ export interface LockstepLog extends ProducerLog, NodeLog, Pick<MirrorLog, 'recl
   producerIds(): readonly bigint[]
   /** Truncates records that were held back. Rejects if any of them has been visible. */
   dropHidden(offset: number): Promise<void>
-  /** False if the leader runs release 0.1.0. */
-  readonly canResetProducers: boolean
   /** Appends a reset marker for each of these producers, so that all replicas drop its epoch and sequence numbers. */
   resetProducers(producerIds: readonly bigint[]): Promise<void>
-  /**
-   * The forwarded ids whose producers may still retry a batch that the log has under that id. Undefined if the leader
-   * runs a release before 0.4.0, and would not recognize such a retry.
-   */
-  retryingProducerIds(): readonly bigint[] | undefined
+  /** The forwarded ids whose producers may still retry a batch that the log has under that id. */
+  retryingProducerIds(): readonly bigint[]
 }

@@ -13,7 +13,7 @@ export interface MetaProperties {
   readonly hasTails?: boolean
 }
 
-/** Kafka and release 0.1.0 would take the start of a tail for the log start offset, and make followers delete the rest. */
+/** Kafka would take the start of a tail for the log start offset, and make followers delete the rest. */
 const TAILS_VERSION = '1-tails'
 
 const newMetaProperties = (identity: { clusterId: string; nodeId: number }): MetaProperties => ({
@@ -48,7 +48,7 @@ export async function loadMetaProperties(fs: FileSystem, directory: string): Pro
 export function saveMetaProperties(fs: FileSystem, directory: string, meta: MetaProperties): Promise<void> {
   const lines = [
     meta.hasTails
-      ? '# The logs are incomplete. Before a rollback, start once without lockstep.log.local.max.bytes.'
+      ? '# The logs are incomplete. To complete them, start once without lockstep.log.local.max.bytes.'
       : '#',
     `cluster.id=${meta.clusterId}`,
     `directory.id=${meta.directoryId}`,

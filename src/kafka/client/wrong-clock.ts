@@ -4,7 +4,7 @@ import type { ProduceResponse } from '../protocol/messages/00-produce.ts'
 
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
 
-/** Half of what nodes of earlier releases tolerate between each other. */
+/** Beyond this, the times that a node records are misleading. */
 const SKEW_MAX_MS = 30_000
 const REMEDY = 'synchronize both clocks, for example with NTP'
 /** From Produce version 8 on, a broker names the timestamps that it accepts. */

@@ -163,7 +163,7 @@ export interface MirrorLagView {
   readonly lag: number | null
   /** Null until the partition has caught up once on its leader. */
   readonly lagMs: number | null
-  /** While `lagMs` is null, a lower bound for it: the time since the leader began to fetch. Older nodes omit it. */
+  /** While `lagMs` is null, a lower bound for it: the time since the leader began to fetch. */
   readonly behindMs?: number | undefined
   /** -1 = never fetched. */
   readonly lastSourceFetchOffset: number

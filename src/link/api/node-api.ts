@@ -17,7 +17,7 @@ export interface PartitionReport extends Omit<MirrorLagView, 'state' | 'isLedHer
   readonly topicId: Uuid
   /** How long the source has not responded. */
   readonly silentMs: number | null
-  /** Set if `reason` is a gap audit, a fill, a small ISR or a loss. Older nodes omit it, like the following. */
+  /** Set if `reason` is a gap audit, a fill, a small ISR or a loss. */
   readonly reasonKind?: 'audit' | 'fill' | 'min-isr' | 'loss' | undefined
   /** The time since the source was last known to have no more than the cluster holds. */
   readonly unconfirmedMs?: number | undefined
@@ -57,8 +57,8 @@ export interface RecentWriter {
   readonly lastOffset: number
   readonly timeMs: number
   readonly transactionalId?: string
-  /** Oldest first. A node of release 0.4.0 omits them. */
-  readonly runs?: readonly TransactionRun[]
+  /** Oldest first. */
+  readonly runs: readonly TransactionRun[]
 }
 
 /** Consecutive transactions of one producer: the offset of their first batch, and the time of their last. */
@@ -99,7 +99,7 @@ export interface PartitionOutline {
   readonly isHeld: boolean
   /** `HoldBack.shareWhenFull` of all requested topics. */
   readonly shareWhenFull: number
-  /** `HoldBack.fillPerMs`. A node of release 0.5.0 omits it. */
+  /** `HoldBack.fillPerMs` */
   readonly fillPerMs?: number | undefined
   /** The log ends below the cut, and the source has compacted or deleted records since, or has another leader. */
   readonly cannotRefillCut: boolean
@@ -125,7 +125,7 @@ export interface NodeEngine {
   /** Once this resolves, the node fetches nothing of the mirror until the freeze ends. */
   freezeFetching(mirror: MirrorRef, position: number, freeze: FetchFreeze): Promise<readonly PartitionReport[]>
   /** Takes effect once the node has replayed the state up to `position`, and not at all if that freeze has ended. */
-  unfreezeFetching(mirror: MirrorRef, freezeId: string, position?: number): Promise<void>
+  unfreezeFetching(mirror: MirrorRef, freezeId: string, position: number): Promise<void>
   /** Resolves once the node has replayed the state up to `position`, and has no forwarded write in flight. */
   drainForwarding(mirror: MirrorRef, position: number): Promise<void>
   /** The reports of all partitions that the node mirrors. Those of the given topics include their recent writers. */
@@ -142,8 +142,6 @@ export interface ClusterNodes {
   leading(topicId: Uuid): readonly number[]
   /** The live nodes. */
   all(): readonly number[]
-  /** The live nodes that respond and run a release before 0.3.0. */
-  older(): Promise<readonly number[]>
   engine(nodeId: number): NodeEngine
   /** Aborts the calls in flight. No call is sent afterwards. */
   close(): void

@@ -73,8 +73,7 @@ const IMPLY_DESCRIBE = operationsOf('READ', 'WRITE', 'DELETE', 'ALTER')
 const UNNAMED: Requester = { principal: EVERYONE, host: ANY_HOST }
 /** A character of Unicode's private use area. After a prefix, it gives a name that no longer pattern matches. */
 const ANY_REST = '\ue000'
-const ACCEPTING =
-  'If they are super users, or are not to move, pass --allow-lockout. With an older CLI, set cutover.allow.lockout=true on the link.'
+const ACCEPTING = 'If they are super users, or are not to move, pass --allow-lockout.'
 const SOURCE_DEFAULT =
   "A cutover or a plan takes the source's allow.everyone.if.no.acl.found as --source-allows-everyone."
 

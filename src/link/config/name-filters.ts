@@ -85,16 +85,6 @@ export function parsePublishedFilters(text: string | undefined, kind: FilterKind
   }
 }
 
-/** The properties whose filters releases before 0.3.0 parse. They ignore the other properties with filters. */
-const RELEASED_FILTERS = [
-  ['auto.create.mirror.topics.filters', 'topicFilters'],
-  ['consumer.offset.group.filters', 'groupFilters'],
-] as const
-
-/** The first of these valid link properties that has a topic or group filter of type REGEX. */
-export const regexFiltersKey = (properties: ReadonlyMap<string, string>): string | undefined =>
-  RELEASED_FILTERS.find(([key, kind]) => parseNameFilters(properties.get(key) ?? '', kind).some(isRegex))?.[0]
-
 const isRegex = ({ patternType }: NameFilter): boolean => patternType === 'REGEX'
 
 /** The row of a property that holds name filters. Its text is stored as given. */

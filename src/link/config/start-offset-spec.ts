@@ -22,7 +22,7 @@ export function parseStartOffsetSpec(text: string): OffsetSpec {
   return { timestampMs: BigInt(Math.max(0, timeMs)) }
 }
 
-/** The form to store. The nodes of earlier releases read a time without a zone in their local zone. */
+/** A time without a zone is in UTC, so that all nodes agree on it. */
 export const withZone = (text: string): string =>
   text.trim().replace(TIME, (all, day, time, zone = 'Z') => (time === undefined ? all : `${day}T${time}${zone}`))
 

@@ -120,7 +120,6 @@ export class FakePartition {
 
 export class FakeMirrorLog implements MirrorLog, LockstepLog {
   readonly ledBy = 'node'
-  readonly canResetProducers = true
   readonly #partition: FakePartition
   readonly #process: CrashingProcess
 

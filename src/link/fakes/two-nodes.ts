@@ -54,8 +54,6 @@ export class TwoNodes {
   readonly behind = new Set<NodeId>()
   /** Nodes that answer no calls. */
   readonly silent = new Set<NodeId>()
-  /** Nodes that report an earlier release. */
-  readonly older = new Set<NodeId>()
   /** False while no other replica is in sync. */
   canElect = true
   /** How long a request of a deposed coordinator can still arrive. */
@@ -179,7 +177,7 @@ export class TwoNodes {
       const logs = this.cluster.topics.get(topicId)?.logs ?? []
       return logs.some((_, partition) => this.#leader(partition) !== node) ? [other(node)] : []
     }
-    return { leading, all: () => [other(node)], older: async () => [...this.older], engine, close: () => {} }
+    return { leading, all: () => [other(node)], engine, close: () => {} }
   }
 
   #stateLog(node: NodeId): StateLog {

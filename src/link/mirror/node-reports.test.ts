@@ -31,6 +31,6 @@ test('a delayed report counts from its request', async () => {
   deepEqual(await lagsOf({ lagMs: 0, unconfirmedMs: 1000 }, 40_000), [41_000, 50_000])
 })
 
-test('the report of an earlier release ages too', async () => {
+test('a report without a confirmation ages from its lag', async () => {
   deepEqual(await lagsOf({ lagMs: 25_000 }), [25_000, 34_000])
 })

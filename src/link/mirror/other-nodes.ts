@@ -4,8 +4,7 @@
  */
 
 import { within } from '../../core/async/time-limit.ts'
-import { messageOf } from '../../core/errors.ts'
-import { randomUuid, type Uuid, ZERO_UUID } from '../../core/uuid.ts'
+import { randomUuid, type Uuid } from '../../core/uuid.ts'
 import type { FormerExport } from '../../core/vocabulary/tail-export.ts'
 import type { MirrorRef, OutlineRequest, PartitionOutline, PartitionReport } from '../api/node-api.ts'
 import { NodeReports, type NodeReportsOptions } from './node-reports.ts'
@@ -96,26 +95,6 @@ export class OtherNodes {
     const { nodes, clock } = this.#options
     if (!nodes?.all().includes(node)) return null
     return await within(nodes.engine(node).formerExports(topicId), clock, EXPORTS_MS).catch(() => null)
-  }
-
-  /** The nodes that run a release without consistency sets. Those releases refuse an unknown call with this text. */
-  async withoutOutlines(): Promise<number[]> {
-    const { nodes } = this.#options
-    const probes = nodes?.all().map(node =>
-      nodes
-        .engine(node)
-        .outlines(ZERO_UUID, [])
-        .then(
-          () => [],
-          error => (messageOf(error).includes('does not support the call') ? [node] : []),
-        ),
-    )
-    return (await Promise.all(probes ?? [])).flat()
-  }
-
-  /** The nodes that are known to run a release before 0.3.0. */
-  async older(): Promise<readonly number[]> {
-    return (await this.#options.nodes?.older()) ?? []
   }
 
   async #call(nodes: readonly number[], call: (node: number) => Promise<readonly PartitionReport[]>): Promise<void> {

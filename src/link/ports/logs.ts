@@ -7,7 +7,7 @@ export interface MirrorLogState {
   readonly logStartOffset: number
   readonly logEndOffset: number
   readonly highWatermark: number
-  /** Absent if only `openTransactions` can hold it below the high watermark, and in the state of older nodes. */
+  /** Absent if only `openTransactions` can hold it below the high watermark. */
   readonly lastStableOffset?: number
   /** Present while the topic is held back. Neither consumers nor followers have seen the log from there on. */
   readonly visibleEnd?: number | undefined

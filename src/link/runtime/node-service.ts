@@ -85,7 +85,7 @@ export class NodeService implements NodeEngine {
     return this.#reportsOf(mirror)
   }
 
-  async unfreezeFetching({ topicId }: MirrorRef, freezeId: string, position = 0): Promise<void> {
+  async unfreezeFetching({ topicId }: MirrorRef, freezeId: string, position: number): Promise<void> {
     // A node that has not replayed the decision would fetch on, and the promote could end inside a new transaction.
     await this.#options.leadership?.reached(position)
     this.#release(topicId, freezeId)

@@ -16,7 +16,14 @@ import {
   sourceEpochsStateRecord,
   tombstone,
 } from './records/record-codec.ts'
-import { encodeStateKey, linkKey, mirrorCreationKey, mirrorKey, sourceEpochsKey } from './records/state-key.ts'
+import {
+  encodeStateKey,
+  FIRST_SKIPPABLE_KIND,
+  linkKey,
+  mirrorCreationKey,
+  mirrorKey,
+  sourceEpochsKey,
+} from './records/state-key.ts'
 
 function replayed(...records: StateRecord[]): DesiredState {
   const desired = new DesiredState()
@@ -110,6 +117,11 @@ test('a newer version stops its link with a clear message, and no topic becomes 
   equal(status.kind, 'mirror')
   desired.apply(decodeStateRecord(mirrorStateRecord(sampleMirror({ state: 'STOPPED' }))))
   equal(desired.problemOf(sampleLinkId), undefined)
+})
+
+test('a record of a skippable kind that this release does not know stops no link', () => {
+  const key = encodeStateKey({ kind: FIRST_SKIPPABLE_KIND, scope: sampleLinkId, name: '', partition: 0 })
+  equal(replayed({ key, value: Buffer.alloc(9) }).problemOf(sampleLinkId), undefined)
 })
 
 test('unknown kinds, unknown states and damaged values are named, never guessed at', () => {

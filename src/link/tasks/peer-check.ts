@@ -1,6 +1,6 @@
 /** PeerCheck: checks that the peer's side of a bidirectional link exists and matches this one. */
 import type { TaskError } from '../api/statuses.ts'
-import { peerOf, takesOtherId } from '../remote/status/peer-link.ts'
+import { peerOf, supportedPeer, takesOtherId } from '../remote/status/peer-link.ts'
 import type { SourceStatusView } from '../remote/status/source-chain.ts'
 import type { LinkRecord } from '../state/records/link-record.ts'
 import type { EngineParts } from './engine-parts.ts'
@@ -13,7 +13,7 @@ export async function checkPeer(
   view: SourceStatusView,
   link: LinkRecord,
 ): Promise<readonly TaskError[]> {
-  const peer = peerOf(view, link, destination.clusterId)
+  const peer = supportedPeer(peerOf(view, link, destination.clusterId))
   if (peer.kind === 'linked') return []
   const { code, message, other } = peer
   if (other) {

@@ -613,12 +613,11 @@ test('a lockout stops a cutover before it blocks writes, unless the operator acc
   equal(status(fixture), 'STOPPED')
 })
 
-// The CLI and the admin client of 0.4.0 cannot send the option, but they can set any property of a link.
 test("a link's property accepts a lockout for the requests that do not decide that", async () => {
   const fixture = await mirroring()
   fixture.cluster.deniesWithoutAcl = true
   const request = { selection, sourceAllowsEveryone: true, strict: true, quietPeriodMs: 1000 }
-  await rejects(during(fixture, fixture.engine.cutovers.begin('west', request)), /cutover\.allow\.lockout=true/)
+  await rejects(during(fixture, fixture.engine.cutovers.begin('west', request)), /--allow-lockout/)
   const allow = [{ name: 'cutover.allow.lockout', operation: 'SET' as const, value: 'true' }]
   await fixture.engine.alterLinkConfigs('west', allow, { validateOnly: false })
   await run(fixture, 2)

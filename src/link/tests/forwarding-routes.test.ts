@@ -9,7 +9,6 @@ import { FORWARDING_KEY } from '../config/forwarding-configs.ts'
 import { LinkConfigs } from '../config/link-configs.ts'
 import { batchAt, EngineFixture, linkRequest, mirrorRequest } from '../fakes/engine-fixture.ts'
 import { TwoNodes } from '../fakes/two-nodes.ts'
-import { assertNodesSupport } from '../operations/links/older-nodes.ts'
 import { assertSupported } from '../state/abilities.ts'
 
 const ON = { [FORWARDING_KEY]: 'true' }
@@ -145,11 +144,9 @@ test('the preflight names the topics that the link may not write', async () => {
   await engine.stop()
 })
 
-test('the property is refused in client mode, and while an older node runs', async () => {
+test('the property is refused in client mode', () => {
   const fixture = new EngineFixture()
   const properties = new Map(Object.entries(ON))
   const appender = { ...fixture.cluster.destination(fixture.process).appender, receivesProduce: false }
   throws(() => assertSupported({ appender }, new LinkConfigs(properties)), /producers do not connect to the nodes/)
-  const nodes = { older: async () => [2] } as never
-  await rejects(assertNodesSupport({ nodes }, properties), /node 2 runs a release before 0.3.0/)
 })

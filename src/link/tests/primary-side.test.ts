@@ -1,9 +1,9 @@
 /** Changes flow only from the primary side, whichever cluster that is. The east is the first primary. */
-import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Uuid } from '../../core/uuid.ts'
 import { createAcls, deleteAcls, hasAcl } from '../fakes/acl-notation.ts'
-import { batchAt, mirrorRequest } from '../fakes/engine-fixture.ts'
+import { batchAt } from '../fakes/engine-fixture.ts'
 import { ALL, commit, GRANTS, linked, REVERSE } from '../fakes/linked-pair.ts'
 import type { PeerCluster } from '../fakes/peer-clusters.ts'
 import { PRIMARY_HALF, STANDBY_HALF, selecting } from '../fakes/planned-halves.ts'
@@ -231,15 +231,6 @@ test('where topics flow both ways, the copy of a revoked ACL does not pass for a
     await rounds(west, east, west, west)
     equal(hasAcl(west, acl), false, acl)
   }
-})
-
-test("the standby accepts a request for a mirror that it has just created for its peer's selection", async t => {
-  const { pair, primary, standby } = await switched(t, 1)
-  primary.cluster.addTopic('shop.new', 1)
-  await pair.sync()
-  await standby.engine.createMirror('twin', mirrorRequest('shop.new'))
-  const configs = new Map([['min.insync.replicas', '2']])
-  await rejects(standby.engine.createMirror('twin', { ...mirrorRequest('shop.new'), configs }), /exists/)
 })
 
 test("ACLs that resemble a fence's or the nodes' follow the primary too", async t => {

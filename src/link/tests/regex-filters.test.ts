@@ -1,9 +1,8 @@
-/** REGEX filters in a running link: what they select, how that is explained, and when they are refused. */
-import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+/** REGEX filters in a running link: what they select, and how that is explained. */
+import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { commitAtSource, mirroring, round, rows } from '../fakes/groups-fixture.ts'
-import { TwoNodes } from '../fakes/two-nodes.ts'
 
 const filters = [
   { name: '.*orders.*|_.*', patternType: 'REGEX', filterType: 'INCLUDE' },
@@ -51,29 +50,4 @@ test('REGEX filters select consumer groups and share groups', async () => {
     ['share-read-orders', 0, 'SYNCED', false],
   ])
   await fixture.engine.stop()
-})
-
-test('a link gets its first REGEX filter only while no node runs an earlier release', async () => {
-  const nodes = new TwoNodes()
-  await nodes.start()
-  const engine = nodes.engines[1]
-  const set = (name: string, value: string, validateOnly = false) =>
-    engine.alterLinkConfigs('west', [{ name, operation: 'SET', value }], { validateOnly })
-  const setGroups = (validateOnly = false) =>
-    set('consumer.offset.group.filters', JSON.stringify({ groupFilters: filters }), validateOnly)
-  const refusal = /has a REGEX filter, but node 2 runs a release before 0\.3\.0\. Upgrade all nodes first/
-
-  nodes.older.add(2)
-  await rejects(engine.createLink(linkRequest('west', configs), forReal), refusal)
-  match(JSON.stringify(await engine.preflightLink(linkRequest('west', configs))), refusal)
-  await engine.createLink(linkRequest('west'), forReal)
-  await rejects(setGroups(true), refusal)
-  await rejects(setGroups(), refusal)
-
-  nodes.older.clear()
-  await setGroups()
-  nodes.older.add(2)
-  await set('cluster.link.paused', 'true')
-  equal(engine.describeLink('west').state, 'PAUSED', 'a link that already has one can still be changed')
-  await nodes.stop()
 })

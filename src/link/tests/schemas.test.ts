@@ -188,17 +188,12 @@ test('after a restart without registries, a failover reports the age, and the re
   deepEqual(states(fixture), ['UNKNOWN', 'RELEASED', 'UNKNOWN'])
 })
 
-test('the sync needs upgraded nodes, and a new coordinator knows its age and locks but claims no subject', async () => {
+test('a new coordinator knows its age and locks but claims no subject', async () => {
   const nodes = new TwoNodes()
   await nodes.start()
   const { engines, registries } = nodes
-  const create = () =>
-    engines[1].createLink(linkRequest('west', syncingSchemas), { validateOnly: false, validateLink: true })
-  nodes.older.add(2)
-  await rejects(create(), /schema.sync.enable.*node 2 runs a release before/)
-  nodes.older.clear()
   registries.source.set('orders-value', 1)
-  await create()
+  await engines[1].createLink(linkRequest('west', syncingSchemas), { validateOnly: false, validateLink: true })
   await nodes.advance(3000)
   registries.outages.set('source', 'hangs')
   nodes.changeCoordinator()

@@ -21,15 +21,14 @@ export interface CallBodies {
     readonly answer: readonly PartitionReport[]
   }
   readonly 'release-fetching': {
-    /** Releases before 0.4.0 send no position. */
-    readonly asked: { readonly mirror: MirrorRef; readonly holdId: string; readonly position?: number }
+    readonly asked: { readonly mirror: MirrorRef; readonly holdId: string; readonly position: number }
     readonly answer: null
   }
   readonly 'drain-forwarding': {
     readonly asked: { readonly mirror: MirrorRef; readonly position: number }
     readonly answer: null
   }
-  /** Several calls in one request, each with its own result. Older nodes do not know it. */
+  /** Several calls in one request, each with its own result. */
   readonly batch: {
     readonly asked: { readonly calls: readonly BatchedCall[] }
     readonly answer: readonly CallResponse<FetchingCall>[]
@@ -38,12 +37,10 @@ export interface CallBodies {
     readonly asked: { readonly withWriters?: Parameters<NodeEngine['reports']>[0] }
     readonly answer: readonly PartitionReport[]
   }
-  /** Nodes before 0.5.0 do not know it. */
   readonly outlines: {
     readonly asked: { readonly linkId: MirrorRef['linkId']; readonly requests: readonly OutlineRequest[] }
     readonly answer: readonly PartitionOutline[]
   }
-  /** Nodes before 0.6.0 do not know it. */
   readonly 'former-exports': {
     readonly asked: Pick<MirrorRef, 'topicId'>
     readonly answer: readonly FormerExport[] | null

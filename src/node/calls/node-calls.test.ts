@@ -47,7 +47,7 @@ const report: PartitionReport = {
 /** Node 1001 coordinates in `term` of its own metadata; node 1002, which knows term 4, is asked. */
 async function fixture(
   t: TestContext,
-  how: { term?: number | undefined; key?: string; isOld?: boolean; isCutOff?: boolean } = { term: 4 },
+  how: { term?: number | undefined; key?: string; isCutOff?: boolean } = { term: 4 },
 ) {
   const requested: unknown[][] = []
   const noted =
@@ -85,7 +85,7 @@ async function fixture(
       nodeCalls: {
         respond: (name, body, nodeId) => {
           requests.push(name)
-          return service.respond(how.isOld && name === 'batch' ? 'unknown' : name, body, nodeId)
+          return service.respond(name, body, nodeId)
         },
       },
     }),
@@ -159,13 +159,11 @@ test('every call arrives as it was made, and so does its answer', async t => {
   ])
 })
 
-for (const isOld of [false, true])
-  test(`concurrent calls ${isOld ? 'are sent singly to a node without batches' : 'share one request'}`, async t => {
-    const { calls, asked, requests } = await fixture(t, { isOld })
-    await Promise.all(Array.from({ length: 20 }, () => calls.engine(1002).unfreezeFetching(mirror, 'h')))
-    strictEqual(asked.length, 20)
-    strictEqual(requests.length, isOld ? 21 : 1)
-  })
+test('concurrent calls share one request', async t => {
+  const { calls, asked, requests } = await fixture(t)
+  await Promise.all(Array.from({ length: 20 }, () => calls.engine(1002).unfreezeFetching(mirror, 'h', 1)))
+  deepStrictEqual([asked.length, requests.length], [20, 1])
+})
 
 test('what goes wrong at the other node, or on the way there, names the node', async t => {
   const { calls } = await fixture(t)
@@ -189,13 +187,4 @@ test('a coordinator that is none any more, or has another key, is refused and ch
   const none = await fixture(t, { term: undefined })
   await rejects(none.calls.engine(1002).stopFetching(mirror, 1), NotLinkCoordinator)
   deepStrictEqual([deposed.asked, stranger.asked, none.asked], [[], [], []])
-})
-
-test('a node is older only if it responds without a version', async t => {
-  const { calls, send } = await fixture(t)
-  deepStrictEqual(await calls.older(), [])
-  send.mock.mockImplementation(async () => Response.json({ status: 'ready', reasons: [] }))
-  deepStrictEqual(await calls.older(), [1002])
-  send.mock.mockImplementation(() => Promise.reject(new Error('Connect Timeout Error')))
-  deepStrictEqual(await calls.older(), [])
 })

@@ -9,7 +9,6 @@ import type { ClusterView } from '../../adapters/destination/cluster-view.ts'
 import { nodeCallBatches } from '../../adapters/destination/joined/node-call-batches.ts'
 import type { LogRequest, LogResult } from '../../adapters/destination/joined/node-log-calls.ts'
 import { abortable } from '../../core/async/abort.ts'
-import { mapBounded } from '../../core/async/bounded-work.ts'
 import { fetchFailureOf } from '../../core/errors.ts'
 import type { Uuid } from '../../core/uuid.ts'
 import {
@@ -23,7 +22,6 @@ import {
 import { NotLinkCoordinator } from '../../link/ports/index.ts'
 import { type Forwarding, nodeCallPath } from '../../rest/ports.ts'
 import type { BatchedCall, CallBodies, CallName, CallResponse, FetchingCall } from './node-call-messages.ts'
-import { probeNode } from './other-nodes-health.ts'
 
 export interface NodeCallsOptions {
   readonly nodeId: number
@@ -37,8 +35,6 @@ export interface NodeCallsOptions {
 
 /** No longer than requests of a deposed coordinator are waited for by the next. */
 const TIMEOUT_MS = 10_000
-/** Concurrent calls to a node that does not support batches. */
-const SINGLE_CALLS_MAX = 8
 
 /** Who asks is the node itself; that it is one says the signature. */
 const client = { principal: { type: 'User', name: 'lockstep' }, host: '', loggedIn: true } as const
@@ -62,20 +58,13 @@ export class NodeCalls implements ClusterNodes {
     return this.#options.cluster.liveNodes().filter(id => id !== this.#options.nodeId)
   }
 
-  async older(): Promise<readonly number[]> {
-    const { cluster, forwarding } = this.#options
-    const ids = this.all()
-    const probes = await Promise.all(ids.map(id => probeNode(cluster.restUrlOf(id), forwarding)))
-    return ids.filter((_, index) => probes[index]?.version === null)
-  }
-
   engine(nodeId: number): NodeEngine {
     return {
       stopFetching: (mirror: MirrorRef, position: number) =>
         this.#callBatched(nodeId, 'stop-fetching', { mirror, position }),
       freezeFetching: (mirror: MirrorRef, position: number, hold: FetchFreeze) =>
         this.#callBatched(nodeId, 'hold-fetching', { mirror, position, hold }),
-      unfreezeFetching: async (mirror: MirrorRef, holdId: string, position = 0) => {
+      unfreezeFetching: async (mirror: MirrorRef, holdId: string, position: number) => {
         await this.#callBatched(nodeId, 'release-fetching', { mirror, holdId, position })
       },
       drainForwarding: async (mirror: MirrorRef, position: number) => {
@@ -116,9 +105,7 @@ export class NodeCalls implements ClusterNodes {
 
   async #sendBatch(nodeId: number, calls: readonly BatchedCall[]): Promise<readonly CallResponse<FetchingCall>[]> {
     const response = await this.#send(nodeId, 'batch', { calls })
-    if (response.kind === 'done') return response.answer
-    // An older node rejects the batch as a whole, without running any of it.
-    return await mapBounded(calls, SINGLE_CALLS_MAX, ({ name, asked }) => this.#send(nodeId, name, asked))
+    return this.#resultOf(nodeId, response)
   }
 
   async #call<N extends CallName>(

@@ -3,6 +3,7 @@
  * heartbeats.
  */
 import { fetchFailureOf } from '../../core/errors.ts'
+import { releaseProblem, UNNAMED_RELEASE } from '../../core/oldest-release.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Forwarding } from '../../rest/ports.ts'
 
@@ -18,18 +19,19 @@ export function withOtherNodesHealth(
   return Promise.all(
     nodes.map(async (node): Promise<NodeView> => {
       if (node.nodeId === ownId || node.health !== 'HEALTHY') return node
-      const { healthMessage, version = node.version, ...ofCredentials } = await probeNode(node.restUrl, http, options)
+      const { healthMessage: reported, version, ...ofCredentials } = await probeNode(node.restUrl, http, options)
+      const healthMessage = (version === undefined ? undefined : releaseProblem('it', version)) ?? reported
       return {
         ...node,
         ...ofCredentials,
-        version,
+        version: version ?? node.version,
         ...(healthMessage !== undefined && { health: 'UNHEALTHY', healthMessage }),
       }
     }),
   )
 }
 
-/** The version is null for a release before 0.3.0, which reports none, and absent if the node does not respond. */
+/** The version is absent if no node responds. A proxy's response says nothing about the node behind it. */
 export async function probeNode(
   restUrl: string | null | undefined,
   http: Pick<Forwarding, 'send'>,
@@ -41,16 +43,24 @@ export async function probeNode(
       signal: AbortSignal.timeout(checksCredentials ? CHECK_TIMEOUT_MS : TIMEOUT_MS),
     })
     const {
+      status,
       reasons = [],
       warnings = [],
       credentials_error: credentialsError,
-    } = (await response.json()) as { reasons?: string[]; warnings?: string[]; credentials_error?: string }
+    } = (await response.json()) as {
+      status?: unknown
+      reasons?: string[]
+      warnings?: string[]
+      credentials_error?: string
+    }
     const healthMessage =
       [...reasons, ...warnings].join('; ') || (response.ok ? undefined : `/readyz returned ${response.status}`)
+    const isNode = status === 'ready' || status === 'not ready'
+    const version = response.headers.get('x-lockstep-version') ?? (isNode ? UNNAMED_RELEASE : undefined)
     return {
       healthMessage,
       ...(credentialsError && { credentialsError }),
-      version: response.headers.get('x-lockstep-version'),
+      ...(version !== undefined && { version }),
     }
   } catch (error) {
     return { healthMessage: `its REST API cannot be reached at ${restUrl}: ${fetchFailureOf(error)}` }

@@ -26,7 +26,7 @@ export const clientModeProperties = {
     mutable: false,
     doc:
       'In client mode, what a starting node does if the link state ends with unsigned records that look like those of a ' +
-      'node. Set it for one start: to accept after a rollback to 0.3.0, or to discard if another client wrote them.',
+      'node. Set it for one start: to accept if a node wrote them, or to discard if another client did.',
   }),
   'lockstep.client.gap.fill': enumRow({
     default: 'markers',

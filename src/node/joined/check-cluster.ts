@@ -25,6 +25,7 @@ import { creationProblems } from './check-own-topics.ts'
 import { clockFaults } from './cluster-faults.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 import { checkNodeKey } from './node-key-check.ts'
+import { nodeReleaseProblems } from './node-release-check.ts'
 
 /** For all questions together: a cluster that works answers in a moment. */
 const CHECK_MS = 20_000
@@ -84,6 +85,7 @@ async function check(settings: NodeSettings, joined: JoinedSettings, clusterId: 
       const { problem = [], warning = [] } = await checkNodeKey(settings, observer.image)
       const findings = [
         ...report.findings,
+        ...findingsOf('FAILED', 'release', await nodeReleaseProblems(settings.nodeId, observer.image)),
         ...findingsOf('FAILED', 'secret key', [problem].flat()),
         ...findingsOf('WARNING', 'secret key', [warning].flat()),
         ...(await checkBrokers(settings, joined, observer.image, controllerRequests)),

@@ -65,7 +65,7 @@ async function queryNode(other: LockstepNode, forwarding: Pick<Forwarding, 'vouc
     return {
       problem:
         `node ${brokerId} rejected this node's signature: all nodes need the same keys in ` +
-        'lockstep.secret.key.file, and nodes of earlier releases need clocks within a minute of each other',
+        'lockstep.secret.key.file',
     }
   } catch (error) {
     return {

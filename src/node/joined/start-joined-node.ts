@@ -64,6 +64,7 @@ import { joinedHealth, joinedNodes } from './joined-nodes.ts'
 import type { JoinedSettings } from './joined-settings.ts'
 import { membershipMetrics } from './membership-metrics.ts'
 import { checkNodeKey } from './node-key-check.ts'
+import { nodeReleaseProblems } from './node-release-check.ts'
 import { type Membership, openMembership } from './open-membership.ts'
 import { openPlacement, type Placement } from './open-placement.ts'
 import { openTailPeers, tailMetrics } from './open-tails.ts'
@@ -122,8 +123,10 @@ async function enterCluster({ settings, environment, startup }: Start) {
   const store = await openStore({ settings, fs, clock, logger }, startup, incarnation.storeClosed)
   const node = { settings, clusterId, directoryId: store.directoryId, incarnation: incarnation.incarnation }
   const membership = await openMembership({ ...node, clock, logger }, startup)
-  await membership.membership.fencePredecessor()
   const { nodeId } = settings
+  const outdated = await nodeReleaseProblems(nodeId, membership.controller.image)
+  if (outdated.length > 0) throw new SettingsError(outdated)
+  await membership.membership.fencePredecessor()
   await membership.controller.subscribe(
     rivalWatch(nodeId, incarnation.incarnation, problem => endAsDuplicate(logger, nodeId, problem)),
   )

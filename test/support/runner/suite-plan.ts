@@ -40,7 +40,6 @@ export const EVERY_COMMIT: readonly string[] = [
   'distribution/plan-production',
   'distribution/upgrade',
   'distribution/upgrade-data',
-  'distribution/upgrade-runbook',
   'failback/client-switchback',
   'failback/joined-restore',
   'failback/primary-side',
@@ -121,7 +120,7 @@ export const SHORT_FORMS: Readonly<Record<string, ShortForm>> = {
     without: /^--check accepts|records of 20 MB|a broker of the destination stops/,
   },
   'distribution/plan': { tests: /prefixed ACLs at an open source|a lost source fails over in joined mode/ },
-  'distribution/upgrade-runbook': { without: /^migration in standalone mode/ },
+
   'failback/client-switchback': { env: { LOCKSTEP_WITHOUT_FAULTS: '1' } },
   'failback/joined-restore': { tests: /a topic of Java brokers is cut/ },
   'failback/reverse': { without: /killed at which step/ },

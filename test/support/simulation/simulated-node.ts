@@ -151,7 +151,6 @@ export class SimulatedNode implements LogReader {
       leading: topicId =>
         cluster.topics.get(topicId)?.logs.some((_, partition) => !this.leads(topicId, partition)) ? [otherId] : [],
       all: () => [otherId],
-      older: async () => [],
       engine: () => engine,
       close: () => {
         isClosed = true

@@ -1,5 +1,5 @@
 /** Upgrades a standalone node or two joined nodes, and compares the public surface with the release's. */
-import { deepStrictEqual, doesNotMatch, ok, rejects } from 'node:assert/strict'
+import { deepStrictEqual, doesNotMatch, ok } from 'node:assert/strict'
 import { join } from 'node:path'
 import { repositoryRoot } from '../cache.ts'
 import { eventually } from '../eventually.ts'
@@ -13,25 +13,24 @@ import { createTopic, fill } from '../scenarios/peers-fixture.ts'
 import { Deployment, RESOURCES } from './deployment.ts'
 import { ForwardingLink } from './forwarding-link.ts'
 import { assertCopy, peerOf } from './peers-upgrade.ts'
-import { isBefore, type Release, startUpgraded } from './previous-release.ts'
+import { isBefore, isRolling, type Release, startUpgraded } from './previous-release.ts'
 import { declaredSurface, missingFrom, servedSurface } from './public-surface.ts'
-import { regexFilters } from './regex-rollback.ts'
 import { assertTailsReadable, assertUserKnown, exportTails, withUsersFile } from './stored-files.ts'
 
-/** Client mode, produce forwarding and REGEX filters came with 0.3.0. */
+/** Client mode and produce forwarding came with 0.3.0. */
 export const isBeforeFormat3 = (release: Release): boolean => isBefore(release, '0.3.0')
 
 const WAIT = { intervalMs: 300 }
 
-export async function assertSurfaceKept(root: string, release: Release): Promise<void> {
+export async function assertSurfaceKept(root: string): Promise<void> {
   const released = await declaredSurface(root)
   const samples = [
     'mirror failover --link VALUE',
     'node-properties rest.listeners',
     'metrics lockstep_mirror_lag_records',
-    ...(release === '0.1.0' ? [] : ['export MirrorData', 'export RestFailure', 'AdminClient createLink']),
-    ...(isBefore(release, '0.4.0') ? [] : ['group move --link VALUE', 'node-properties lockstep.log.local.max.bytes']),
-    ...(isBefore(release, '0.5.0') ? [] : ['cutover --allow-lockout', 'link-properties mirror.consistency.sets']),
+    'export MirrorData',
+    'AdminClient createLink',
+    'link-properties mirror.consistency.sets',
   ]
   deepStrictEqual(missingFrom(released, samples), [])
   deepStrictEqual(missingFrom(await declaredSurface(repositoryRoot), released), [])
@@ -76,27 +75,17 @@ export async function assertJoinedUpgrade(opened: Opened, root: string, release:
     WAIT,
   )
   await deployment.populate(first)
-  const forwarding = isBeforeFormat3(release) ? undefined : await ForwardingLink.start(opened, cluster, first)
+  // Forwarded producers keep running only through a rolling upgrade.
+  const forwarding = isRolling(release) ? await ForwardingLink.start(opened, cluster, first) : undefined
   await forwarding?.promote('promoted-before')
   const released = await eventually(() => snapshot(deployment, [first, second]), WAIT)
 
-  await first.stop()
-  await startUpgraded(first)
-  await deployment.assertRunning(first)
-  await forwarding?.waitForStandbys()
-
-  // The upgraded node coordinates and writes state, which the old node must read in order to mirror its partitions.
+  if (forwarding) await upgradeBeside(first, second, { deployment, forwarding })
   await second.stop()
-  await MirrorLink.of(first, 'main').must('pause', ['active'])
-  await MirrorLink.of(first, 'main').must('resume', ['active'])
-  await second.start()
-  await deployment.assertRunning(second)
-  if (isBeforeFormat3(release)) await assertRegexRefused(first)
-  await forwarding?.waitForStandbys()
-  await forwarding?.promote('promoted-during')
-  doesNotMatch(second.output, /state record cannot be read/)
-
-  await second.stop()
+  if (!forwarding) {
+    await first.stop()
+    await startUpgraded(first)
+  }
   await startUpgraded(second)
   await deployment.assertRunning(second)
   await eventually(
@@ -107,21 +96,32 @@ export async function assertJoinedUpgrade(opened: Opened, root: string, release:
   await forwarding?.cutOver()
 }
 
+/** Upgrades the first node, while the second one keeps its release. */
+async function upgradeBeside(
+  first: LockstepNode,
+  second: LockstepNode,
+  { deployment, forwarding }: { readonly deployment: Deployment; readonly forwarding: ForwardingLink },
+): Promise<void> {
+  await first.stop()
+  await startUpgraded(first)
+  await deployment.assertRunning(first)
+  await forwarding.waitForStandbys()
+
+  // The upgraded node coordinates and writes state, which the old node must read in order to mirror its partitions.
+  await second.stop()
+  await MirrorLink.of(first, 'main').must('pause', ['active'])
+  await MirrorLink.of(first, 'main').must('resume', ['active'])
+  await second.start()
+  await deployment.assertRunning(second)
+  await forwarding.waitForStandbys()
+  await forwarding.promote('promoted-during')
+  doesNotMatch(second.output, /state record cannot be read/)
+}
+
 /** All nodes together, because only the link coordinator exports some metrics. */
 async function snapshot(deployment: Deployment, nodes: readonly LockstepNode[]): Promise<string[]> {
   const items: string[] = []
   for (const node of nodes)
     items.push(...(await servedSurface(node, RESOURCES)), ...(await deployment.storedFacts(node)))
   return items
-}
-
-/** Whichever node coordinates refuses the filter, because node 1002 could not read it. */
-async function assertRegexRefused(node: LockstepNode): Promise<void> {
-  const regex = regexFilters('topicFilters', 'no-such-topic')
-  await eventually(() =>
-    rejects(
-      MirrorLink.of(node, 'main').alter({ 'auto.create.mirror.topics.filters': regex }),
-      /node 1002 runs a release before 0\.3\.0|must be LITERAL or PREFIXED/,
-    ),
-  )
 }

@@ -1,4 +1,4 @@
-/** Replaces two nodes of client mode one at a time. All their state is in the destination, except the secret key. */
+/** Replaces two nodes of client mode. All their state is in the destination, except the secret key. */
 
 import { deepStrictEqual, doesNotMatch, ok, rejects, strictEqual } from 'node:assert/strict'
 import { repositoryRoot } from '../cache.ts'
@@ -18,7 +18,7 @@ import { authOf, grant, securityOf } from '../security/plain-cluster.ts'
 import { writeSecretKey } from '../security/secret-key-file.ts'
 import { allow } from '../security/secured-cluster.ts'
 import { DatedFillers } from './dated-fillers.ts'
-import { isBefore, type Release } from './previous-release.ts'
+import { isBefore, isRolling, type Release } from './previous-release.ts'
 import { promoteAtOnce } from './promote-at-once.ts'
 import { missingFrom, servedSurface } from './public-surface.ts'
 import { StoredRecoveryPoint } from './stored-recovery-point.ts'
@@ -67,10 +67,11 @@ export async function assertClientModeUpgrade(opened: Opened, root: string, rele
   )
 
   await first.stop()
+  if (!isRolling(release)) await second.stop()
   const upgraded = await startNode(repositoryRoot)
   await assertRunning(site)
   doesNotMatch(second.output, /state record cannot be read/)
-  await second.stop()
+  if (isRolling(release)) await second.stop()
   const nodes = [upgraded, await startNode(repositoryRoot)]
   await assertRunning(site)
   await assertMirrored(site, 'filling')

@@ -11,7 +11,7 @@ import type { Opened } from '../opened.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { batchesOnDisk, createTopic, type Peer, valuesOf } from '../scenarios/peers-fixture.ts'
 import { verifyMirrors } from '../scenarios/verification.ts'
-import { type Release, startUpgraded } from './previous-release.ts'
+import { isRolling, type Release, startUpgraded } from './previous-release.ts'
 import { promoteAtOnce } from './promote-at-once.ts'
 import { exportTails } from './stored-files.ts'
 
@@ -39,16 +39,17 @@ export async function assertPeersUpgrade(opened: Opened, root: string, release: 
   const hasEmptyBatches = (await batchesOnDisk(west, 'promoted', 0)).some(({ records }) => records === 0)
   strictEqual(hasEmptyBatches, release === '0.3.0')
 
-  // Each side follows the other one across the two versions.
+  const upgradeEast = () => east.node.kill().then(() => startUpgraded(east.node))
+  // In a rolling upgrade, each side follows the other one across the two versions.
   await west.node.kill()
+  if (!isRolling(release)) await upgradeEast()
   await startUpgraded(west.node)
   await assertRetriesRecognized(west, 'active', { withOffsets: true })
   for (const topic of ['promoted', 'restored'])
     await assertRetriesRecognized(west, topic, { withOffsets: !hasEmptyBatches })
   await assertContinues(west, 'restored')
   await assertCopy(east, west, 'restored')
-  await east.node.kill()
-  await startUpgraded(east.node)
+  if (isRolling(release)) await upgradeEast()
 
   await eventually(() => promoteAtOnce(west.link, ['active']))
   await west.link.waitForStatus('active', 'STOPPED')

@@ -23,6 +23,9 @@ export const NEWEST_RELEASE: Release = RELEASE_NAMES.reduce((_, later) => later)
 /** Oldest first. */
 export const OLDER_RELEASES: readonly Release[] = RELEASE_NAMES.slice(0, -1)
 
+/** Only the newest release may run beside this version. The nodes of the others all stop before the upgrade. */
+export const isRolling = (release: Release): boolean => release === NEWEST_RELEASE
+
 export const isBefore = (release: Release, other: Release): boolean =>
   RELEASE_NAMES.indexOf(release) < RELEASE_NAMES.indexOf(other)
 

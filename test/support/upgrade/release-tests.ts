@@ -5,9 +5,7 @@ import { skipWithout, type Tool } from '../requirements.ts'
 import { assertJoinedUpgrade, assertStandaloneUpgrade, assertSurfaceKept, isBeforeFormat3 } from './broker-upgrades.ts'
 import { assertClientModeUpgrade } from './client-mode-upgrade.ts'
 import { assertPeersUpgrade } from './peers-upgrade.ts'
-import { isBefore, previousRelease, type Release } from './previous-release.ts'
-import { assertRegexRollback } from './regex-rollback.ts'
-import { ReleasedRunbooks, RUNBOOK_RUNS } from './released-runbooks.ts'
+import { isBefore, isRolling, previousRelease, type Release } from './previous-release.ts'
 import { assertSetsAndPairsUpgrade } from './sets-and-pairs.ts'
 import { TailUpgrade } from './tail-upgrade.ts'
 
@@ -23,37 +21,28 @@ const scenarioOf =
 export function testSurface(release: Release): void {
   const scenario = scenarioOf(release)
   scenario(`every command, flag, property, metric, error and export of ${release} still exists`, (_, root) =>
-    assertSurfaceKept(root, release),
+    assertSurfaceKept(root),
   )
 }
 
-/** Upgrades and rollbacks, in each mode and with each feature that the release has. */
+/** Upgrades in each mode and with each feature that the release has. */
 export function testUpgrades(release: Release): void {
   const scenario = scenarioOf(release)
+  const how = isRolling(release) ? 'one after the other' : 'together'
   scenario(
     `a standalone node is upgraded from ${release} after kill -9, with users and an exported tail`,
     assertStandaloneUpgrade,
   )
-  scenario(`two joined nodes are upgraded from ${release} one after the other`, assertJoinedUpgrade, 'java')
-  if (isBeforeFormat3(release)) {
-    scenario(`after a rollback, ${release} stops only the links that have a REGEX filter`, assertRegexRollback)
-    return
-  }
-  scenario(`two nodes in client mode are upgraded from ${release} one after the other`, assertClientModeUpgrade, 'java')
+  scenario(`two joined nodes are upgraded from ${release} ${how}`, assertJoinedUpgrade, 'java')
+  if (isBeforeFormat3(release)) return
+  scenario(`two nodes in client mode are upgraded from ${release} ${how}`, assertClientModeUpgrade, 'java')
   scenario(`peers are upgraded from ${release}, with forwarded producers`, assertPeersUpgrade)
   if (isBefore(release, '0.4.0')) return
   scenario(
-    `a joined node is upgraded from ${release} after kill -9, with its tails and recovery points, and rolled back`,
-    async opened => (await TailUpgrade.start(opened)).assertUpgradedFrom(release),
+    `a joined node is upgraded from ${release} after kill -9, with its tails and recovery points`,
+    async (opened, root) => (await TailUpgrade.start(opened, root)).assertUpgraded(),
     'java',
   )
   if (isBefore(release, '0.5.0')) return
   scenario(`consistency sets and reversed pairs are upgraded from ${release}`, assertSetsAndPairsUpgrade, 'java')
-}
-
-export function testRunbooks(release: Release): void {
-  test(`the runbooks of ${release} run with the grants of ${release}`, { skip: skipWithout('java') }, async t => {
-    const runbooks = await ReleasedRunbooks.start(openedFor(t), release)
-    for (const run of RUNBOOK_RUNS) await t.test(`${run.purpose} in ${run.mode} mode`, () => runbooks.follow(run))
-  })
 }

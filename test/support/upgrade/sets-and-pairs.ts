@@ -10,7 +10,7 @@ import { JavaDriver } from '../java/driver.ts'
 import { type Opened, settled } from '../opened.ts'
 import { MirrorLink } from '../scenarios/mirror-link.ts'
 import { type Mode, type Site, startSite } from '../scenarios/site.ts'
-import { startUpgraded } from './previous-release.ts'
+import { isRolling, type Release, startUpgraded } from './previous-release.ts'
 
 const WAIT = { intervalMs: 300 }
 const RECORDS = 20
@@ -18,7 +18,7 @@ const RECORDS = 20
 const AT_CUT = 2
 const HIDDEN = 3
 
-export async function assertSetsAndPairsUpgrade(opened: Opened, root: string): Promise<void> {
+export async function assertSetsAndPairsUpgrade(opened: Opened, root: string, release: Release): Promise<void> {
   const driver = await opened.add(JavaDriver.start({ version: '4.3.1' }))
   const start = (mode: Mode): Promise<Site> => startSite(opened, driver, { mode, root })
   const sites = await settled([start('standalone'), start('joined'), start('client')])
@@ -31,9 +31,9 @@ export async function assertSetsAndPairsUpgrade(opened: Opened, root: string): P
   // The credits stay paused, so this version cannot find a cut of its own.
   await settled(banks.map(bank => bank.hide(HIDDEN)))
 
-  for (const { mode, node } of sites) {
-    await (mode === 'standalone' ? node.kill() : node.stop())
-    await startUpgraded(node)
+  for (const together of isRolling(release) ? sites.map(site => [site]) : [sites]) {
+    await settled(together.map(({ mode, node }) => (mode === 'standalone' ? node.kill() : node.stop())))
+    await settled(together.map(({ node }) => startUpgraded(node)))
     await settled(pairs.map(pair => pair.assertMirroring()))
   }
   await settled([...banks.map(assertFailsOverAtCut), ...pairs.map(pair => pair.reverse())])

@@ -1,5 +1,5 @@
-// Moves one joined node that keeps only tails between this version and the releases.
-import { deepStrictEqual, doesNotMatch, ok, rejects, strictEqual } from 'node:assert/strict'
+/** Upgrades one joined node that keeps only tails. */
+import { doesNotMatch, ok } from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,8 +8,8 @@ import type { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
 import { assertEqualTopics, waitUntilInSync } from '../scenarios/equality.ts'
 import { type JoinedFixture, startJoinedFixture } from '../scenarios/joined-fixture.ts'
-import { dumpLog, tailStartOf } from '../scenarios/logs.ts'
-import { previousRelease, type Release, startUpgraded } from './previous-release.ts'
+import { tailStartOf } from '../scenarios/logs.ts'
+import { startUpgraded } from './previous-release.ts'
 import { StoredRecoveryPoint } from './stored-recovery-point.ts'
 import { StoredTails } from './stored-tails.ts'
 
@@ -17,7 +17,6 @@ const LIMIT = { 'lockstep.log.local.max.bytes': '65536' }
 const RETENTION_CHECK = 'log.retention.check.interval.ms'
 /** A node first applies retention this long after its start, however long the interval is. */
 const FIRST_RETENTION_CHECK_MS = 30_000
-const WAIT = { intervalMs: 300 }
 
 export class TailUpgrade {
   readonly #fixture: JoinedFixture
@@ -29,49 +28,23 @@ export class TailUpgrade {
     this.#node = node
   }
 
-  /** The node runs this version, and has dropped segments of the mirror `orders`. */
-  static async start(opened: Opened): Promise<TailUpgrade> {
+  /** The node runs the release, and has dropped segments of the mirror `orders`. */
+  static async start(opened: Opened, root: string): Promise<TailUpgrade> {
     const ofCluster = { 'broker.session.timeout.ms': '4000', 'log.cleaner.backoff.ms': '100' }
     const fixture = await opened.add(startJoinedFixture({ brokers: 1, properties: ofCluster }))
-    const site = new TailUpgrade(fixture, await fixture.join({ properties: LIMIT }))
+    const site = new TailUpgrade(
+      fixture,
+      await fixture.join({ root, properties: { ...LIMIT, [RETENTION_CHECK]: '86400000' } }),
+    )
     await fixture.there.createTopic('orders')
     await (await fixture.link(site.#node)).mirror('orders')
     await site.#dropSegments()
     return site
   }
 
-  /** These releases, oldest first, would take a tail for the whole log. The node runs the last one afterwards. */
-  async assertRefusedBy(releases: readonly Release[]): Promise<void> {
-    const { there, copies } = this.#fixture
+  /** Lets the release store tails and a recovery point, and kills it. */
+  async assertUpgraded(): Promise<void> {
     const node = this.#node
-    await node.stop()
-    await this.#configure({})
-    for (const release of releases) {
-      node.root = await previousRelease(release)
-      await rejects(node.start(), /is not a complete meta\.properties of version 1/)
-    }
-    const { root } = node
-
-    // One start without the limit restores the full copy.
-    await startUpgraded(node)
-    strictEqual(await tailStartOf(node, 'orders-0'), 0)
-    const expected = await dumpLog(there, 'orders')
-    await eventually(async () => deepStrictEqual(await dumpLog(copies(node), 'orders'), expected), WAIT)
-    await node.stop()
-    node.root = root
-    await node.start()
-    await this.#write()
-    await this.#assertEqual()
-  }
-
-  /** Lets the release store tails and a recovery point, kills it, and later returns to it. */
-  async assertUpgradedFrom(release: Release): Promise<void> {
-    const node = this.#node
-    const root = await previousRelease(release)
-    await node.stop()
-    await this.#configure({ ...LIMIT, [RETENTION_CHECK]: '86400000' })
-    node.root = root
-    await node.start()
     const [tails, point] = await Promise.all([
       delay(FIRST_RETENTION_CHECK_MS).then(() => StoredTails.create(this.#fixture, node)),
       StoredRecoveryPoint.create(this.#fixture, node),
@@ -83,12 +56,7 @@ export class TailUpgrade {
     await tails.assertServed()
     await Promise.all([tails.assertRetained(), point.assertFailoverRewinds(node)])
 
-    // The release must open what this version has dropped, too.
     await this.#dropSegments()
-    await node.stop()
-    node.root = root
-    await node.start()
-    await this.#write()
     await this.#assertEqual()
     doesNotMatch(node.output, /state record cannot be read/)
   }

@@ -57,7 +57,7 @@ import type { JoinedFence } from './joined-fence.ts'
 import { type JoinedReplication, joinedReplication } from './joined-replication.ts'
 import { joinedCoordinatorMetadata, joinedView } from './joined-view.ts'
 import { KafkaBrokerLog, type KafkaBrokerLogOptions } from './kafka-broker-log.ts'
-import { hasOlderReplica, type NodeLogs, OtherNodeLog } from './other-node-log.ts'
+import { type NodeLogs, OtherNodeLog } from './other-node-log.ts'
 import type { ProducerIdBarrier } from './producer-id-barrier.ts'
 import { replicaAhead } from './replica-ahead.ts'
 import { previewWithResetMarkers } from './reset-marker-preview.ts'
@@ -133,11 +133,6 @@ export class JoinedDestination extends ClusterDestination implements Destination
         producerIds: (topicId, partition) => this.#followerProducerIds(topicId, partition),
         replicaAhead: (topicId, partition, offset) => this.#replicaAhead(topicId, partition, offset),
         takeOver: this.takeover.takeOver,
-        hasOlderReplica: topicId => {
-          const { controller, brokerId, nodeLogs } = options
-          const call: NodeLogs['call'] = (node, request) => nodeLogs.call(node, request)
-          return hasOlderReplica({ image: controller.image, brokerId, call }, topicId)
-        },
       },
     })
     const previewLogs = previewWithResetMarkers({

@@ -6,7 +6,6 @@
 import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
 import { messageOf } from '../../../core/errors.ts'
 import type { Uuid } from '../../../core/uuid.ts'
-import { retentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import { MirrorLogConflict } from '../../../link/ports/index.ts'
 import type { LockstepLog } from '../producer-logs.ts'
 import {
@@ -28,8 +27,6 @@ export interface MirrorLogServiceOptions {
 }
 
 const READ_BYTES_MAX = 4 * 1024 * 1024
-
-const NO_LIMITS = retentionLimits(() => undefined)
 
 const ENDING: ReadonlySet<LogOperation['kind']> = new Set([
   'reclaim',
@@ -95,7 +92,7 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
       return { batches: bytes.toString('base64') }
     }
     case 'retention':
-      return { bytesAtRisk: await log.retentionBytesAtRisk(operation.limits ?? NO_LIMITS) }
+      return { bytesAtRisk: await log.retentionBytesAtRisk(operation.limits) }
     case 'settle':
       await log.settle()
       return {}
@@ -130,6 +127,6 @@ async function done(log: LockstepLog, operation: LogOperation): Promise<Omit<Log
 function producersOf(log: LockstepLog): Pick<LogResponse, 'producers'> {
   const open = log.openTransactions().map(toWireTransaction)
   const ids = log.producerIds().map(String)
-  const retrying = log.retryingProducerIds()?.map(String)
-  return { producers: { idMax: String(log.producerIdMax()), ids, open, canReset: true, ...(retrying && { retrying }) } }
+  const retrying = log.retryingProducerIds().map(String)
+  return { producers: { idMax: String(log.producerIdMax()), ids, open, canReset: true, retrying } }
 }

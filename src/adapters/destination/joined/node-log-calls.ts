@@ -8,7 +8,7 @@ import type { RetentionLimits } from '../../../core/vocabulary/retention-limits.
 import { MirrorLogConflict, type MirrorLogState, type OpenTransaction } from '../../../link/ports/index.ts'
 
 export type LogOperation =
-  /** Succeeds on any node of release 0.4.0 or newer, whether or not it leads. The returned state is meaningless. */
+  /** How a coordinator of 0.6.0 checks a node's version. It succeeds whether or not the node leads. */
   | { readonly kind: 'probe' }
   /** Returns only the log state. */
   | { readonly kind: 'state' }
@@ -16,8 +16,7 @@ export type LogOperation =
   | { readonly kind: 'look' }
   | { readonly kind: 'last-batch' }
   | { readonly kind: 'read'; readonly offset: number; readonly maxBytes: number }
-  /** Requests of older nodes have no `limits`. */
-  | { readonly kind: 'retention'; readonly limits?: RetentionLimits }
+  | { readonly kind: 'retention'; readonly limits: RetentionLimits }
   /** Waits for the log's queued writes. */
   | { readonly kind: 'settle' }
   | { readonly kind: 'flush' }
@@ -48,10 +47,9 @@ export interface WireProducers {
   readonly idMax: string
   readonly ids: readonly string[]
   readonly open: readonly WireTransaction[]
-  /** Absent in responses of older nodes, which ignore a `reset` request. */
+  /** How a coordinator of 0.6.0 checks a node's version. Without it, that coordinator writes no reset markers. */
   readonly canReset?: true
-  /** Absent in responses of nodes before 0.4.0, which do not recognize the retries of forwarded producers. */
-  readonly retrying?: readonly string[]
+  readonly retrying: readonly string[]
 }
 
 export interface LogResponse {

@@ -1,7 +1,6 @@
 /** The log of a mirror partition on another node: what it answers, and what fences it. */
 import { deepStrictEqual, match, rejects, strictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { fakeId, javaBroker, lockstepBroker } from '../../../broker/metadata/fakes/joined-images.ts'
 import { PartitionUnavailable } from '../../../broker/replica/partition-unavailable.ts'
 import { randomUuid } from '../../../core/uuid.ts'
 import { forwardedProducerId } from '../../../kafka/protocol/batches/forwarded-producer-id.ts'
@@ -9,10 +8,9 @@ import { CrashingProcess } from '../../../link/fakes/crashing-process.ts'
 import { batchAt } from '../../../link/fakes/engine-fixture.ts'
 import { FakeMirrorLog, FakePartition } from '../../../link/fakes/fake-mirror-log.ts'
 import { MirrorLogConflict } from '../../../link/ports/index.ts'
-import { FakeJoinedCluster } from './fakes/fake-joined-cluster.ts'
 import { MirrorLogService } from './mirror-log-service.ts'
 import type { LogRequest } from './node-log-calls.ts'
-import { hasOlderReplica, NodeLogs, OtherNodeLog } from './other-node-log.ts'
+import { NodeLogs, OtherNodeLog } from './other-node-log.ts'
 
 const topicId = randomUuid()
 
@@ -42,27 +40,20 @@ function fixture() {
   return { partition, state, open, sent, call }
 }
 
-test('it reports the forwarded producers that can retry, which a leader of release 0.3.0 does not', async () => {
+test('it reports the forwarded producers that can retry', async () => {
   const { partition, open } = fixture()
   const producerId = forwardedProducerId(topicId, 4n) ?? -1n
   partition.append(batchAt(0, 3, { producerId }))
   const log = await open()
   deepStrictEqual(log.retryingProducerIds(), [producerId])
-  const producers = { idMax: '-1', ids: [String(producerId)], open: [], canReset: true, adoptionOffsets: 8 } as const
-  const call = async () => ({ state: log.state(), producers })
-  const older = await OtherNodeLog.open({ topicId, partition: 0, leader: 1002, leaderEpoch: 5, call })
-  strictEqual(older.retryingProducerIds(), undefined)
 })
 
-test('a standby confirms its release, and one of release 0.3.0 rejects the probe because it does not lead', async () => {
+test('a link coordinator of 0.6.0 finds what it expects of a supported node', async () => {
   const { state, call } = fixture()
+  const request = { topicId, partition: 0, leaderEpoch: 5 }
+  strictEqual((await call(1002, { ...request, operation: { kind: 'look' } })).producers?.canReset, true)
   state.gone = true
-  const cluster = new FakeJoinedCluster([javaBroker(1), lockstepBroker(1001), lockstepBroker(1002)])
-  cluster.addTopic('orders', [[1001, 1002, 1]])
-  const node = { image: cluster.controller.image, brokerId: 1001 }
-  strictEqual(await hasOlderReplica({ ...node, call }, fakeId('orders')), false)
-  const older: typeof call = (id, request) => call(id, { ...request, operation: { kind: 'state' } })
-  strictEqual(await hasOlderReplica({ ...node, call: older }, fakeId('orders')), true)
+  await call(1002, { ...request, operation: { kind: 'probe' } })
 })
 
 test('it is looked at and read as if it were here', async () => {

@@ -3,8 +3,6 @@
  * a stop. Nothing is mirrored through it.
  */
 
-import { lockstepNode } from '../../../broker/metadata/lockstep-nodes.ts'
-import type { MetadataImage } from '../../../broker/metadata/metadata-image.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { RetentionLimits } from '../../../core/vocabulary/retention-limits.ts'
 import type { MirrorLogState, OpenTransaction, TransactionId } from '../../../link/ports/index.ts'
@@ -31,16 +29,14 @@ export interface OtherNodeLogOptions {
 
 export class OtherNodeLog implements LockstepLog {
   readonly ledBy = 'node'
-  readonly canResetProducers: boolean
   readonly #options: OtherNodeLogOptions
   #state: MirrorLogState
   #producers: WireProducers
 
   private constructor(options: OtherNodeLogOptions, { state, producers }: LogResponse) {
     this.#options = options
-    this.canResetProducers = producers?.canReset === true
     this.#state = state
-    this.#producers = producers ?? { idMax: '-1', ids: [], open: [] }
+    this.#producers = producers ?? { idMax: '-1', ids: [], open: [], retrying: [] }
   }
 
   static async open(options: OtherNodeLogOptions): Promise<OtherNodeLog> {
@@ -91,8 +87,8 @@ export class OtherNodeLog implements LockstepLog {
     await this.#request({ kind: 'reset', producerIds: producerIds.map(String) })
   }
 
-  retryingProducerIds(): readonly bigint[] | undefined {
-    return this.#producers.retrying?.map(BigInt)
+  retryingProducerIds(): readonly bigint[] {
+    return this.#producers.retrying.map(BigInt)
   }
 
   async lastBatch(): Promise<LogResponse['lastBatch']> {
@@ -131,17 +127,6 @@ export class OtherNodeLog implements LockstepLog {
     this.#producers = response.producers ?? this.#producers
     return response
   }
-}
-
-/** True unless every other active node with a replica of the topic confirms that it runs release 0.4.0 or newer. */
-export async function hasOlderReplica(
-  { image, brokerId, call }: { image: MetadataImage; brokerId: number; call: OtherNodeLogOptions['call'] },
-  topicId: Uuid,
-): Promise<boolean> {
-  const replicas = new Set(image.topics.get(topicId)?.partitions.flatMap(partition => partition.replicas))
-  const nodes = [...replicas].filter(id => id !== brokerId && lockstepNode(image, id)?.isActive)
-  const probe = { topicId, partition: 0, leaderEpoch: -1, operation: { kind: 'probe' } } as const
-  return (await Promise.allSettled(nodes.map(id => call(id, probe)))).some(({ status }) => status === 'rejected')
 }
 
 /** Sends log requests to the nodes that lead the partitions. Concurrent requests to one node share a call. */

@@ -80,7 +80,7 @@ export const misplacedReference = (key: string, text: string): string | undefine
     ? 'cannot contain a reference: only sasl.* and ssl.* properties resolve references; write the value itself'
     : undefined
 
-/** Such a value is stored as https, so that the nodes of an older release verify host names too. */
+/** Such a value is stored as https, so that a typo does not turn off the verification of host names. */
 export const isHostCheckTypo = (key: string, value: string): boolean =>
   key === 'ssl.endpoint.identification.algorithm' && !/^(https)?$/i.test(value) && !hasReference(value)
 

@@ -19,7 +19,6 @@ import { assertDeletionsAccepted, deletionWarnings } from '../mirrors/retention-
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { checkSchemaChanges } from './check-schema-changes.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
-import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 import { CONNECTION_KEY, connectionError, dialsSource } from './planned-link.ts'
 import { selectionWarnings } from './selection-warnings.ts'
@@ -41,7 +40,6 @@ export async function alterLinkConfigs(
     typeof subject.changes === 'function' ? subject.changes(configs) : subject.changes
   const decide = (current: LinkRecord): Decided => decided(current, changesTo(current), context)
   let altered = decide(link)
-  await assertNodesSupport(context, altered.configs.overrides, link.configs)
   const isTried = dialsSource(altered.configs) && changesTo(link).some(({ name }) => CONNECTION_KEY.test(name))
   const refusal = isTried && (await connectionError(context, { name: link.name, configs: altered.configs }))
   const failure = `A connection with the new properties fails: ${refusal}`

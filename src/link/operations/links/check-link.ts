@@ -23,7 +23,6 @@ import { type OperationContext, requireLink } from '../../runtime/operation-cont
 import { assertSupported } from '../../state/abilities.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import { forwardingWarnings } from './forwarding-warnings.ts'
-import { assertNodesSupport } from './older-nodes.ts'
 
 type Context = Pick<
   OperationContext,
@@ -141,7 +140,6 @@ export async function preflightLink(
   let planned: PlannedLink
   try {
     planned = planLink(context, request)
-    await assertNodesSupport(context, planned.configs.overrides)
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error
     const checks = new CheckList()

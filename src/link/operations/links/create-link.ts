@@ -11,7 +11,6 @@ import type { LinkRecord } from '../../state/records/link-record.ts'
 import { linkStateRecord } from '../../state/records/record-codec.ts'
 import { previewAutoCreation } from './auto-create-preview.ts'
 import { assertFree, checkRemote, planLink } from './check-link.ts'
-import { assertNodesSupport } from './older-nodes.ts'
 import type { PlannedLinkContext } from './planned-link.ts'
 
 type Context = PlannedLinkContext & Pick<OperationContext, 'secrets' | 'published' | 'openSchemaSync' | 'nodes'>
@@ -35,7 +34,6 @@ export async function createLink(
     await context.journal.certain()
     const planned = planLink(context, request)
     const { configs } = planned
-    await assertNodesSupport(context, configs.overrides)
     const warnings = [...planned.warnings]
     let remoteClusterId = planned.expectedClusterId
     let linkId = planned.expectedLinkId

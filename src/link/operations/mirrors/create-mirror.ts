@@ -10,7 +10,6 @@ import type { CreateMirrorRequest } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
 import { GROUP_SYNCS } from '../../api/task-rows.ts'
 import { forwardsProduce } from '../../config/forwarding-configs.ts'
-import { isSelected } from '../../config/name-filters.ts'
 import { progressTopicHint } from '../../config/recovery-configs.ts'
 import {
   type CreateTopicFailure,
@@ -87,7 +86,6 @@ export async function createMirror(
   const mirrorTopic = mirrorNameOf(subject.request, runtime.configs)
   if (context.destination.topic(mirrorTopic)) await context.destination.refreshTopics()
   const outcome = await outliveRequest(context, { mirrorTopic, waitMs: REQUEST_WAIT_MS }, async () => {
-    if (isAnticipated(context, link, subject.request)) return []
     requireMet(nameIsFree(mirrorTopic, nameOwner(context, mirrorTopic)))
     const { configs } = runtime
     const plan = await planMirror(context, { link, configs, source, status, mirrorTopic }, subject.request)
@@ -103,18 +101,6 @@ export async function createMirror(
   // Reconcile outside the queue. A link that reconnects waits for its tasks, and a task may wait for this queue.
   if (!options.validateOnly) await context.reconcile()
   return { warnings: outcome.result }
-}
-
-/** Runbooks of 0.5.0 create the mirrors of a new primary's topics by hand, and must not fail if the link is quicker. */
-function isAnticipated(context: CreationContext, { linkId }: LinkRecord, request: CreateMirrorRequest): boolean {
-  const { sourceTopicName: topic, configs, replicationFactor } = request
-  return (
-    configs.size === 0 &&
-    replicationFactor === undefined &&
-    context.desired.mirror(linkId, topic)?.state === 'ACTIVE' &&
-    context.destination.topic(topic) !== undefined &&
-    isSelected(context.runtime(linkId)?.selection().inherited ?? [], topic)
-  )
 }
 
 /** A link created without validation may have no remote cluster id yet. This pins the cluster that responds now. */

@@ -1,7 +1,6 @@
 /**
  * Records which topics a promote or reverse with `together` stops as one unit, in constant space per topic. Each member
- * stores the id of the unit. It also names the next member, because older nodes know only lists of topics: they read
- * the id as the name of a missing topic that connects the members.
+ * stores the id of the unit.
  */
 import { createHash } from 'node:crypto'
 import type { Uuid } from '../../../core/uuid.ts'
@@ -31,13 +30,12 @@ export function unitJoiner(
       record.together.filter(entry => isPending(record) || pending.has(entry))
     if (topics.length < 2) return kept
     const unitId = unitIdOf(topics)
-    const next = new Map(topics.map((topic, index) => [topic, topics[(index + 1) % topics.length]]))
     const marked = (record: MirrorRecord): readonly string[] => [...new Set([...kept(record), unitId])]
     await changes.updateTogether(
       topics.map(mirrorTopic => ({ linkId, mirrorTopic })),
       record => (hasStopped(record) ? record : { ...record, together: marked(record) }),
     )
-    return record => [...new Set([...marked(record), next.get(record.mirrorTopic) ?? unitId])]
+    return marked
   }
   let joined: ReturnType<JoinUnit> | undefined
   return () => {

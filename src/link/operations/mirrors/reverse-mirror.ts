@@ -11,7 +11,7 @@ import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import { linkError } from '../../api/errors.ts'
 import { assertAccepted, UnacceptedLoss } from '../../api/unaccepted-loss.ts'
 import type { SourceCluster } from '../../ports/index.ts'
-import { peerOf } from '../../remote/status/peer-link.ts'
+import { peerOf, supportedPeer } from '../../remote/status/peer-link.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isMirroring } from '../../remote/status/status-records.ts'
 import {
@@ -153,7 +153,7 @@ async function assertReversible(
   const { blocker } = await previewRelease(destination, record)
   if (blocker !== undefined) throw refuse(blocker)
   return await querySource(link.name, source, async () => {
-    const peer = peerOf(await status.newest(), link, destination.clusterId)
+    const peer = supportedPeer(peerOf(await status.newest(), link, destination.clusterId))
     if (peer.kind === 'problem') throw refuse(peer.message)
     if (peer.link.isPaused) throw refuse(`link '${link.name}' is paused on the remote cluster`)
     const [difference, sourceConfigs] = await Promise.all([
@@ -210,10 +210,8 @@ async function assertSourceTakesPart(
   { source, contents, link, refuse }: OtherSide,
 ): Promise<SourceConfigs> {
   const { sourceTopic, sourceTopicId } = record
-  const { takesReverses, reverseBlocker } = contents.cluster ?? {}
+  const { reverseBlocker } = contents.cluster ?? {}
   if (reverseBlocker !== undefined) throw refuse(`on the remote cluster, ${reverseBlocker}`)
-  if (!takesReverses)
-    throw refuse('the remote cluster runs an older version of Lockstep that cannot reverse its topics')
   const [topic] = await source.describeTopics([sourceTopic])
   if (topic?.topicId !== sourceTopicId)
     throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: sourceTopic, link: link.name })

@@ -84,7 +84,10 @@ function observedWriters(of: StoppedPartition): Writers {
 }
 
 /** False if the first transaction after `fromMs` may have begun with batches that the node has not seen. */
-function hasBegunSince(runs: RecentWriter['runs'], { sinceMs, fromMs }: { sinceMs: number; fromMs: number }): boolean {
+function hasBegunSince(
+  runs: RecentWriter['runs'] | undefined,
+  { sinceMs, fromMs }: { sinceMs: number; fromMs: number },
+): boolean {
   if (!runs || sinceMs > fromMs) return false
   return (
     fromMs - sinceMs >= TRANSACTION_MS_MAX ||

@@ -223,7 +223,7 @@ async function prepareHandOver(
   const wasReleased = isReleased(context.destination.fence, context.changes.current(id))
   if (wasReleased) warnings.push(...coded('ALREADY_RELEASED', RELEASED_WARNING))
   const kept = wasReleased && ({ operatorAcls: ['allow', 'deny'] } as const)
-  const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings: textsOf(warnings) }
+  const handOver = { plan: admin().handOver.plan(topicId), endOffsets, warnings: [] }
   const found = {
     stopResult: { endOffsets, warnings, retentionBytesAtRisk },
     ...(observed && { failover: storable(observed) }),

@@ -2,12 +2,12 @@
 import type { Uuid } from '../../../core/uuid.ts'
 import type { CheckList } from '../../api/check-list.ts'
 import { linkError } from '../../api/errors.ts'
-import { type OwnHalf, peerLinkOf } from '../status/peer-link.ts'
+import { type OwnHalf, peerLinkOf, supportedPeer } from '../status/peer-link.ts'
 import type { SourceStatusView } from '../status/source-chain.ts'
 
 /** Returns the id of the other half, if any. A half that is created later adopts the id of this one. */
 export function checkPeerLink(checks: CheckList, view: SourceStatusView, own: OwnHalf): Uuid | undefined {
-  const found = peerLinkOf(view, { ...own, linkId: undefined })
+  const found = supportedPeer(peerLinkOf(view, { ...own, linkId: undefined }))
   if (found.kind === 'linked') {
     const { linkId } = found.link
     if (own.linkId !== undefined && own.linkId !== linkId)

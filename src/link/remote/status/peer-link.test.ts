@@ -2,11 +2,11 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomUuid } from '../../../core/uuid.ts'
-import { peerLinkOf, takesOtherId } from './peer-link.ts'
+import { peerLinkOf, supportedPeer, takesOtherId } from './peer-link.ts'
 import type { SourceStatusView } from './source-chain.ts'
-import { decodeStatusRecord, linkStatusRecord } from './status-codec.ts'
+import { clusterStatusRecord, decodeStatusRecord, linkStatusRecord } from './status-codec.ts'
 import { StatusContents } from './status-contents.ts'
-import type { LinkStatus } from './status-records.ts'
+import type { ClusterStatus, LinkStatus } from './status-records.ts'
 
 const linkId = randomUuid()
 const half: LinkStatus = {
@@ -69,4 +69,19 @@ test('of two halves with two ids exactly one takes the other, unless both have m
     equal(takes.filter(Boolean).length, left && right ? 0 : 1)
     if (!left && !right) deepEqual(takes, [false, true])
   }
+})
+
+test('a peer is refused only if its status proves an older release', () => {
+  const problemOf = (cluster: Omit<ClusterStatus, 'clusterId'>): string => {
+    const view = published(half)
+    if (view.kind === 'read')
+      view.contents.apply(decodeStatusRecord(clusterStatusRecord({ clusterId: 'there', ...cluster })))
+    const found = supportedPeer(peer(view))
+    return found.kind === 'problem' ? found.message : ''
+  }
+  equal(problemOf({ takesReverses: true }), '')
+  equal(problemOf({ takesReverses: false, reverseBlocker: 'a permission is missing' }), '')
+  equal(problemOf({ takesReverses: true, release: '0.8.0' }), '')
+  match(problemOf({ takesReverses: false }), /^the remote cluster runs a release before 0\.6\.0.*upgrade to 0\.6\.0/)
+  match(problemOf({ takesReverses: true, release: '0.5.0' }), /runs release 0\.5\.0/)
 })

@@ -3,6 +3,7 @@
  * actions that need both sides.
  */
 import { messageOf } from '../../../core/errors.ts'
+import { releaseProblem, UNNAMED_RELEASE } from '../../../core/oldest-release.ts'
 import type { Uuid } from '../../../core/uuid.ts'
 import type { LinkRecord } from '../../state/records/link-record.ts'
 import type { SourceStatusView } from './source-chain.ts'
@@ -12,7 +13,7 @@ import type { LinkStatus } from './status-records.ts'
 /** Why the other half is unusable. `code` is a task error code. */
 export interface PeerProblem {
   readonly kind: 'problem'
-  readonly why: 'absent' | 'refused' | 'failed' | 'missing' | 'mismatch'
+  readonly why: 'absent' | 'refused' | 'failed' | 'missing' | 'mismatch' | 'outdated'
   readonly code: string
   /** A clause, without a full stop. */
   readonly message: string
@@ -93,3 +94,18 @@ const problem = (why: PeerProblem['why'], code: string, message: string): PeerPr
 /** The other half of a link that exists. */
 export const peerOf = (view: SourceStatusView, link: LinkRecord, clusterId: string): PeerLink =>
   peerLinkOf(view, { name: link.name, linkId: link.linkId, clusterId })
+
+/**
+ * Refuses a peer whose release is too old. Only the checks of a link and the start of a reverse or a restore call this.
+ * Mirroring, a failover and an operation in flight continue beside any peer, because stopping them could lose records.
+ */
+export function supportedPeer(peer: PeerLink): PeerLink {
+  const cluster = peer.kind === 'linked' ? peer.contents.cluster : undefined
+  if (!cluster) return peer
+  // Release 0.6.0 publishes no number, so every status that it could have written counts as its own. It never refuses
+  // reverses without a reason.
+  const { takesReverses, reverseBlocker } = cluster
+  const release = cluster.release ?? (takesReverses || reverseBlocker !== undefined ? '0.6.0' : UNNAMED_RELEASE)
+  const message = releaseProblem('the remote cluster', release)
+  return message === undefined ? peer : problem('outdated', 'MISCONFIGURATION_ERROR', message)
+}

@@ -95,6 +95,7 @@ test('every record comes back as it was published', async () => {
         rebatches: ofReversal.paused,
         reverseBlocker: ofLink.problem,
         fenceWeakness: ofLink.groupFilters,
+        release: ofLink.remoteClusterId,
       }
       deepEqual(recordOf(decodeStatusRecord(clusterStatusRecord(cluster))), cluster)
       deepEqual(recordOf(decodeStatusRecord(reversalStatusRecord(ofReversal))), ofReversal)

@@ -44,6 +44,7 @@ const clusterTable = message({
     rebatches: bool({ tag: 1 }),
     reverseBlocker: optionalString({ tag: 2 }),
     fenceWeakness: optionalString({ tag: 3 }),
+    release: optionalString({ tag: 4 }),
   },
 })
 

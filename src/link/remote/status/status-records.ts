@@ -4,6 +4,8 @@ import type { Uuid } from '../../../core/uuid.ts'
 /** Written last in the first publication. Once it exists, a reader may treat a missing record as absent. */
 export interface ClusterStatus {
   readonly clusterId: string
+  /** The release of the link coordinator. Releases before 0.7.0 do not publish it. */
+  readonly release?: string | undefined
   /** The cluster can turn an ordinary topic into a mirror, which a reverse requires. */
   readonly takesReverses: boolean
   /** Its mirrors keep only the committed records, in batches of their own, as in client mode. */

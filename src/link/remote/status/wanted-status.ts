@@ -1,5 +1,7 @@
 /** Derives from the link state the records that `__lockstep_status` must hold. */
+
 import type { Uuid } from '../../../core/uuid.ts'
+import { version } from '../../../core/version.ts'
 import type { TaskName } from '../../api/task-rows.ts'
 import { LinkConfigs } from '../../config/link-configs.ts'
 import { syncsNoRetention } from '../../config/topic-rules.ts'
@@ -145,6 +147,7 @@ export class WantedStatus {
     const { blocker, weakness } = (hasPeer ? destination.reverseLimits?.() : undefined) ?? {}
     const cluster = {
       clusterId: destination.clusterId,
+      release: version,
       takesReverses: blocker === undefined,
       rebatches: destination.appender.comparison === 'record',
       reverseBlocker: blocker,

@@ -1,7 +1,4 @@
-/**
- * Records the consistent cut of one consistency set. It has the kind and version of the coordinator's no-op, whose body
- * earlier releases ignore.
- */
+/** Records the consistent cut of one consistency set. */
 
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'

@@ -1,4 +1,4 @@
-/** The last cutover of a link. It is a tagged field of the link's record, which older versions skip. */
+/** The last cutover of a link. It is a tagged field of the link's record. */
 
 import { array, bool, float64, int32, list, string, struct } from '../../../kafka/protocol/schema/field.ts'
 import {

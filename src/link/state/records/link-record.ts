@@ -4,9 +4,6 @@ import type { Uuid } from '../../../core/uuid.ts'
 import { string } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'
 import type { CutoverRecord } from '../../api/cutover-api.ts'
-import { SETS_KEY } from '../../config/consistency-configs.ts'
-import { regexFiltersKey } from '../../config/name-filters.ts'
-import { isInbound } from '../../config/tunnel-configs.ts'
 import { cutoverFields, decodedCutover } from './cutover-record.ts'
 import { decodedSchemas, encodedSchemas, type SchemasRecord, schemasFields } from './schemas-record.ts'
 import { known, long, optional, optionalLong, optionalString, stringMap } from './stored-fields.ts'
@@ -29,15 +26,8 @@ export interface LinkRecord {
 /** Newest version that is written and understood. */
 export const linkRecordVersion = 0
 
-/**
- * A release without tunnels skips a link of an unknown mode and logs an error. Without this suffix, it would fail
- * on the missing bootstrap servers and stop reconciling all other links too.
- */
-const INBOUND_SUFFIX = '/INBOUND'
-/** Likewise for a release without REGEX filters, which would fail on parsing them. */
-const REGEX_SUFFIX = '/REGEX'
-/** Likewise for a release without consistency sets, which would show the records beyond a cut. */
-const SETS_SUFFIX = '/SETS'
+/** Releases up to 0.6.0 appended the features that a link uses to its mode. */
+const STORED_SUFFIXES = /\/(INBOUND|REGEX|SETS)/g
 
 const table = message({
   name: 'LockstepLinkValue',
@@ -56,17 +46,14 @@ const table = message({
 })
 
 export function encodeLinkRecord(record: LinkRecord): Buffer {
-  const inbound = isInbound(record.configs) ? INBOUND_SUFFIX : ''
-  const regex = regexFiltersKey(record.configs) === undefined ? '' : REGEX_SUFFIX
-  const sets = record.configs.get(SETS_KEY) ? SETS_SUFFIX : ''
   const schemas = record.schemas && encodedSchemas(record.schemas)
-  return table.encode({ ...record, mode: `${record.mode}${inbound}${regex}${sets}`, schemas }, linkRecordVersion)
+  return table.encode({ ...record, schemas }, linkRecordVersion)
 }
 
 /** Throws DecodeError, or RangeError for a mode of a newer version. */
 export function decodeLinkRecord(body: Buffer, linkId: Uuid): LinkRecord {
   const { cutover, schemas, ...value } = table.decode(body, linkRecordVersion)
-  const mode = value.mode.replace(INBOUND_SUFFIX, '').replace(REGEX_SUFFIX, '').replace(SETS_SUFFIX, '')
+  const mode = value.mode.replace(STORED_SUFFIXES, '')
   return {
     ...value,
     linkId,

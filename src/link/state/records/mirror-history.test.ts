@@ -31,7 +31,7 @@ test('the milestones survive any number of later events', () => {
   let record = sampleMirror()
   for (const change of [...changes, ...noise]) record = { ...record, ...pastWith(record, change, change.timeMs >= 8) }
   const { milestones, history } = decodeMirrorRecord(encodeMirrorRecord(record), record, mirrorRecordVersion)
-  deepEqual([milestones, history.length, history[0]?.event], [expected, 100, 'lost_tombstone'])
+  deepEqual([milestones, history.length, history[0]?.event], [expected, 100, 'stalled'])
 })
 
 test('the history of an earlier release gives the same milestones', () => {

@@ -97,11 +97,8 @@ interface Past {
 
 export function pastWith({ history, milestones }: Past, change: NewChange, isStopping = false): Past {
   const { retentionKeys: _, ...entry } = change
-  const all = [...history, entry]
-  // A node of release 0.5.0 drops the milestones when it writes the record, and finds a lost tombstone only here.
-  const dropped = all.findLastIndex(({ event }) => event === 'lost_tombstone') === 0 ? 1 : 0
   return {
-    history: all.length <= ENTRIES_MAX ? all : all.toSpliced(dropped, 1),
+    history: [...history, entry].slice(-ENTRIES_MAX),
     milestones: milestonesWith(milestones, change, isStopping),
   }
 }

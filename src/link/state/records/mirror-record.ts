@@ -74,7 +74,7 @@ export interface HandOverRecord {
   readonly plan: string
   /** The log end offsets after the handover's markers, by partition. */
   readonly endOffsets: readonly number[]
-  /** The texts of `StopResult.warnings`, which are all that a node before release 0.6.0 reads or writes. */
+  /** Only read. Releases before 0.6.0 stored these texts in place of `StopResult.warnings`. */
   readonly warnings: readonly string[]
 }
 

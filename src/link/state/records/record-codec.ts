@@ -56,6 +56,7 @@ import {
   coordinatorKey,
   cutKey,
   encodeStateKey,
+  FIRST_SKIPPABLE_KIND,
   GROUP_CONFIGS_KEY_PREFIX,
   groupConfigsKey,
   groupOffsetsKey,
@@ -164,10 +165,13 @@ export const tombstone = (key: StateKey): StateRecord => ({ key: encodeStateKey(
 export const decodeStateRecord = (record: StateRecord): StateChangeRecord =>
   decodeKeyed(record, 'state record', decodeValue)
 
+const NO_OP: StateChangeRecord = { kind: 'coordinator', keyId: undefined }
+
 function decodeValue(key: StateKey, value: Buffer): StateChangeRecord {
   const version = value.readInt16BE(0)
   const body = value.subarray(2)
   const newest = newestVersions[key.kind]
+  if (newest === undefined && key.kind >= FIRST_SKIPPABLE_KIND) return NO_OP
   if (newest === undefined)
     return {
       kind: 'unreadable',

@@ -1,7 +1,4 @@
-/**
- * Records which of a link's recent rounds each mirror holds. It has the kind and version of the coordinator's no-op,
- * whose body earlier releases ignore.
- */
+/** Records which of a link's recent rounds each mirror holds. */
 
 import type { Uuid } from '../../../core/uuid.ts'
 import type { PartitionEnd } from '../../../core/vocabulary/cluster-metadata.ts'

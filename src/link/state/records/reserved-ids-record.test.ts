@@ -5,7 +5,7 @@ import { DesiredState } from '../desired-state.ts'
 import { coordinatorStateRecord, decodeStateRecord, reservedIdsStateRecord } from './record-codec.ts'
 import { decodeStateKey, recordKinds } from './state-key.ts'
 
-test('earlier releases see a no-op, and a later no-op replaces neither the ids nor their record', () => {
+test('a later no-op replaces neither the ids nor their record', () => {
   const ranges = [{ first: 10n, end: 2000n }]
   const record = reservedIdsStateRecord(ranges)
   equal(decodeStateKey(record.key).kind, recordKinds.coordinator)

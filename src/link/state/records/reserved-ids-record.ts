@@ -1,7 +1,5 @@
-/**
- * Records the producer ids of this cluster that nodes have taken, and that no producer can therefore have. It has the
- * kind and version of the coordinator's no-op, whose body earlier releases ignore.
- */
+/** Records the producer ids of this cluster that nodes have taken, and that no producer can therefore have. */
+
 import type { IdRange } from '../../../core/id-ranges.ts'
 import { array, int64, struct } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'

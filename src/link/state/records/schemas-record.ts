@@ -1,4 +1,4 @@
-/** What schema sync must remember. It is a tagged field of the link's record, which older versions skip. */
+/** What schema sync must remember. It is a tagged field of the link's record. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { bytes, float64, struct } from '../../../kafka/protocol/schema/field.ts'
 

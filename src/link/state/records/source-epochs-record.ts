@@ -40,7 +40,6 @@ export interface SourceEpochsRecord {
    * Empty unless the appender has `tracksLeaderEpochs`.
    */
   readonly ledEpochs: readonly number[]
-  /** Older releases ignore it, and drop it when they write the record. */
   readonly gaps?: GapState | undefined
 }
 

@@ -3,7 +3,10 @@ import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { int16, int32, string, uuid } from '../../../kafka/protocol/schema/field.ts'
 import { message } from '../../../kafka/protocol/schema/message.ts'
 
-/** These numbers are stored, so they must never change or be reused. */
+/**
+ * These numbers are stored, so they must never change or be reused. Several records share the kind `coordinator`, and
+ * differ in the key's name. Add none to them (docs/decisions/0004).
+ */
 export const recordKinds = {
   coordinator: 0,
   link: 1,
@@ -13,6 +16,9 @@ export const recordKinds = {
   groupOffsets: 5,
   ownedAcl: 6,
 } as const
+
+/** A release skips an unknown kind from this number on. A lower unknown kind stops the record's link. */
+export const FIRST_SKIPPABLE_KIND = 1000
 
 /** One key. Fields that a kind does not use have their zero value. */
 export interface StateKey {
@@ -90,7 +96,6 @@ export const ownedAclKey = (linkId: Uuid, acl: string): StateKey => ({
 
 export const COMMON_ACL_KEY_PREFIX = 'common-acl/'
 
-/** Earlier releases read a record of this kind as a coordinator's no-op. */
 export const commonAclKey = (linkId: Uuid, acl: string): StateKey => ({
   ...coordinatorKey,
   scope: linkId,

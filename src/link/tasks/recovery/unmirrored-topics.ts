@@ -1,6 +1,6 @@
 /**
  * The source topics that a link selects, but has no mirror of. A job's output can be there, so they hold a round back as
- * a lagging mirror does. A round lists each under an id that no topic has, and that earlier releases drop.
+ * a lagging mirror does. A round lists each under an id that no topic has.
  */
 import { createHash } from 'node:crypto'
 import { mapAll } from '../../../core/async/bounded-work.ts'

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { uuidFromBytes } from '../../../../core/uuid.ts'
-import { assign, type GroupNode, nodeIdOf, ownerAmong } from './assignment.ts'
+import { assign, type GroupNode, nodeIdOf, OWN_RELEASE, ownerAmong } from './assignment.ts'
 
 const topicId = uuidFromBytes(Buffer.alloc(16, 7))
 const nodeOf = (nodeId: number): GroupNode => ({ nodeId, restUrl: '', incarnation: String(nodeId) })
@@ -28,4 +28,16 @@ test('the latest coordinator keeps its role, and its term only if it missed no g
   const { coordinatorId, term } = assign(subscriptions, 6, '')
   deepEqual([coordinatorId, term], [3, 4])
   equal(assign(subscriptions, 7, '').term, 7)
+})
+
+test('of two releases that cannot work together, the members keep the group', () => {
+  const idsOf = (ofOlder: number, ofNewer: number): number[] => {
+    const subscriptions = [
+      { ...nodeOf(1), generation: ofOlder },
+      { ...nodeOf(2), ...OWN_RELEASE, generation: ofNewer },
+    ]
+    return assign(subscriptions, 6, '').nodes.map(({ nodeId }) => nodeId)
+  }
+  deepEqual(idsOf(-1, 5), [2])
+  deepEqual(idsOf(5, -1), [1, 2], 'the newcomer sees the older node, and leaves')
 })

@@ -3,7 +3,9 @@
  * follow from rendezvous hashing, so a new topic needs no rebalance, and a node that joins or leaves moves only its own
  * partitions. The roster lists the exceptions that the balancer has made.
  */
+import { releaseProblem, UNNAMED_RELEASE } from '../../../../core/oldest-release.ts'
 import type { Uuid } from '../../../../core/uuid.ts'
+import { version } from '../../../../core/version.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
 
 export const protocolType = 'lockstep'
@@ -15,11 +17,24 @@ export interface GroupNode {
   readonly restUrl: string
   /** Random. It changes when the process restarts, or gives up a lease while requests are in flight. */
   readonly incarnation: string
-  /** Absent for a node of 0.3.0, and in the assignment of such a group leader. */
+  /** See `OWN_RELEASE`. */
+  readonly release?: string | undefined
   readonly signsState?: true | undefined
-  /** Absent for a node before 0.6.0, and in the assignment of such a group leader. */
   readonly readsExceptions?: true | undefined
 }
+
+/**
+ * How a node states its release. Release 0.6.0 sends only the two flags, and no earlier one sends both. It also needs
+ * them from the other nodes, or it would accept unsigned state and drop the roster's exceptions. As the group's
+ * leader, it drops `release` from the assignment.
+ */
+export const OWN_RELEASE = { release: version, signsState: true, readsExceptions: true } as const
+
+/** Why this node must not work beside that member. `who` names the member. */
+export const memberProblem = (who: string, { release, readsExceptions }: GroupNode): string | undefined =>
+  releaseProblem(who, release ?? (readsExceptions ? '0.6.0' : UNNAMED_RELEASE))
+
+const isSupported = (node: GroupNode): boolean => memberProblem('', node) === undefined
 
 /** What a node sends in JoinGroup. */
 export interface Subscription extends GroupNode {
@@ -39,20 +54,18 @@ export interface Assignment {
   readonly term: number
 }
 
-/** The link coordinator keeps its role. Of two nodes with the same id, the one that was a member stays. */
+/**
+ * The link coordinator keeps its role. Of two nodes with the same id, the one that was a member stays. The same holds
+ * for releases that cannot work together: an older newcomer is left out, and a newer one leaves when it sees the others.
+ */
 export function assign(subscriptions: readonly Subscription[], generation: number, id: string): Assignment {
   const bySeniority = subscriptions.toSorted((a, b) => b.generation - a.generation || a.nodeId - b.nodeId)
-  const members = bySeniority.filter(one => one === bySeniority.find(({ nodeId }) => nodeId === one.nodeId))
+  const admitted = bySeniority[0] && isSupported(bySeniority[0]) ? bySeniority.filter(isSupported) : bySeniority
+  const members = admitted.filter(one => one === admitted.find(({ nodeId }) => nodeId === one.nodeId))
   const coordinator = members.find(({ term }) => term !== undefined) ?? members[0]
   const keptTerm = coordinator?.generation === generation - 1 ? coordinator.term : undefined
   const nodes = members
-    .map(({ nodeId, restUrl, incarnation, signsState, readsExceptions }) => ({
-      nodeId,
-      restUrl,
-      incarnation,
-      ...(signsState && { signsState }),
-      ...(readsExceptions && { readsExceptions }),
-    }))
+    .map(({ generation: _generation, term: _term, ...node }) => node)
     .sort((a, b) => a.nodeId - b.nodeId)
   return { generation, id, nodes, coordinatorId: coordinator?.nodeId ?? -1, term: keptTerm ?? generation }
 }
@@ -109,7 +122,7 @@ export interface StateSignature {
   readonly position: number
   /** Below this offset, the last record of each key is a node's, unless this batch has that key. */
   readonly vouchedBelow: number
-  /** False while a node of the group would write without a signature. */
+  /** False only in stored state whose group had a node of 0.3.0, which wrote without a signature. */
   readonly isEnforced: boolean
 }
 

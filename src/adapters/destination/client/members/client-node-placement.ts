@@ -23,7 +23,6 @@ export function clientNodePlacement(
     async blocker() {
       const { roster } = membership
       if (!roster || !membership.hasLease()) return membership.leaseFault()
-      if (!roster.nodes.every(node => node.readsExceptions)) return 'a node runs a release before 0.6.0'
       // Each new owner would have to wait for those requests.
       return roster.isClean ? undefined : 'requests of a lost node may still be in flight'
     },

@@ -3,7 +3,7 @@
 import { within } from '../../../../core/async/time-limit.ts'
 import { messageOf } from '../../../../core/errors.ts'
 import { randomUuid, type Uuid } from '../../../../core/uuid.ts'
-import { type Exceptions, type GroupNode, ownerAmong } from './assignment.ts'
+import { type Exceptions, type GroupNode, OWN_RELEASE, ownerAmong } from './assignment.ts'
 import { Listeners } from './listeners.ts'
 import type { Drain, Membership, Owners, Store, Tenure } from './members.ts'
 import { awaitPredecessor, type PredecessorOptions } from './predecessor.ts'
@@ -191,13 +191,7 @@ export class GroupMembership implements Membership, Owners {
   }
 
   get #node(): GroupNode {
-    return {
-      nodeId: this.nodeId,
-      restUrl: this.#restUrl,
-      incarnation: this.#incarnation,
-      signsState: true,
-      readsExceptions: true,
-    }
+    return { nodeId: this.nodeId, restUrl: this.#restUrl, incarnation: this.#incarnation, ...OWN_RELEASE }
   }
 
   /** A node that fails to drain continues as a new incarnation, so that the next roster counts the old one as lost. */

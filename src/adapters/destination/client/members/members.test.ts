@@ -454,20 +454,28 @@ test('moved partitions get clean tenures, and keep their owner across a restart 
   deepEqual(writableBy(await bench.join(2)), partitions)
 })
 
-test('beside a node of 0.5.0, all owners follow from the hash function', async t => {
-  const { bench, first, placement } = await afterMove(t)
+/** The next node that starts sends these fields in place of its release. */
+function startNextAs(t: TestContext, release: Pick<GroupNode, 'signsState' | 'readsExceptions'>): void {
   const { start } = NodeGroup.prototype
-  t.mock.method(NodeGroup.prototype, 'start', function (this: NodeGroup, prepare: () => Promise<GroupNode>) {
-    start.call(this, async () => ({ ...(await prepare()), readsExceptions: undefined }))
-  })
-  await bench.join(3)
-  await bench.until(() => first.membership.hasLease())
-  equal(
-    placement
-      .placesOf(topicId)
-      .map(({ leader }) => leader)
-      .join(''),
-    '221311322121',
-  )
-  match((await placement.blocker()) ?? '', /before 0.6.0/)
+  function startAs(this: NodeGroup, prepare: () => Promise<GroupNode>): void {
+    start.call(this, async () => {
+      const { nodeId, restUrl, incarnation } = await prepare()
+      return { nodeId, restUrl, incarnation, ...release }
+    })
+  }
+  t.mock.method(NodeGroup.prototype, 'start', startAs, { times: 1 })
+}
+
+test('a node of 0.6.0 is admitted', async t => {
+  const { bench } = await afterMove(t)
+  startNextAs(t, { signsState: true, readsExceptions: true })
+  deepEqual((await bench.join(3)).membership.liveNodes(), [1, 2, 3])
+})
+
+test('a node of 0.5.0 is not admitted, and the members keep their partitions', async t => {
+  const { bench, first, second } = await afterMove(t)
+  startNextAs(t, { signsState: true })
+  await rejects(bench.join(3), { name: 'Refused' })
+  await bench.until(() => writableBy(second).length === partitions.length)
+  deepEqual(first.membership.liveNodes(), [1, 2])
 })

@@ -23,6 +23,7 @@ import {
   decodeSigned,
   encodeSigned,
   type GroupNode,
+  memberProblem,
   protocolName,
   protocolType,
 } from './assignment.ts'
@@ -218,6 +219,12 @@ export class NodeGroup {
       await this.#leave()
       throw new Refused(exclusionReason(assignment, node, this.#groupId))
     }
+    // An older group leader hides the releases of all members, so the problem names none of them.
+    const [problem] = assignment.nodes.flatMap(each => memberProblem(`a node of group ${this.#groupId}`, each) ?? [])
+    if (problem !== undefined) {
+      await this.#leave()
+      throw new Refused(problem)
+    }
     this.#assignment = assignment
     this.#assignedMemberId = memberId
     this.#isStable = true
@@ -254,8 +261,12 @@ export class NodeGroup {
   }
 
   #assignments({ members, generationId }: JoinGroupResponse): { memberId: string; assignment: Buffer }[] {
-    const { signatures } = this.#options
+    const { signatures, logger } = this.#options
     const subscriptions = members.flatMap(({ metadata }) => decodeSigned('subscription', metadata, signatures) ?? [])
+    for (const node of subscriptions) {
+      const problem = memberProblem(`the node at ${node.restUrl}`, node)
+      if (problem !== undefined) logger.error('another node is incompatible with this node', { problem })
+    }
     const assignment = encodeSigned('assignment', assign(subscriptions, generationId, randomUuid()), signatures)
     return members.map(({ memberId }) => ({ memberId, assignment }))
   }

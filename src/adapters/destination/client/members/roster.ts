@@ -141,8 +141,7 @@ function nextRoster(
   const added = nodes.filter(node => !isIn(known, node) && !replica.stored.get(departureKey(node.nodeId)))
   const lost = known.filter(node => !isIn(nodes, node) && !hasDrained(node)).slice(added.length)
   const isClean = !previous || (previous.isClean && previous.nodes.every(hasDrained))
-  // An older node would write to the partitions that the hash function gives it, beside their owners.
-  const exceptions = nodes.every(node => node.readsExceptions) && (planned ?? previous?.exceptions)
+  const exceptions = planned ?? previous?.exceptions
   return {
     assignmentId: id,
     sequence: (previous?.sequence ?? 0) + 1,

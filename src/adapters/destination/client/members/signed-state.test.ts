@@ -1,11 +1,12 @@
 /** Only nodes change the link state, whatever other clients append, and whatever compaction then removes. */
-import { deepEqual, equal, throws } from 'node:assert/strict'
+import { deepEqual, equal, ok, throws } from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import { test } from 'node:test'
 import { chosenSeeds } from '../../../../core/fakes/chosen-seed.ts'
 import { seededRandom } from '../../../../core/fakes/seeded-random.ts'
 import type { StateRecord } from '../../../../link/ports/index.ts'
 import type { ProposalSignatures } from '../../internal-topics/proposal-codec.ts'
+import { decodeSigned, encodeSigned } from './assignment.ts'
 import { SignedState, type UnsignedPolicy } from './signed-state.ts'
 import { ROSTER_KEY, storeRecord } from './store-records.ts'
 
@@ -39,9 +40,9 @@ function start(log: Log, keys = ['one'], unsignedPolicy: UnsignedPolicy = 'refus
   read()
   state.endLoad()
   isMember = true
-  const write = (records: readonly StateRecord[], { isEnforced = true, between = [] as Log } = {}) => {
+  const write = (records: readonly StateRecord[], { between = [] as Log } = {}) => {
     read()
-    log.push(...between, state.sign(records, { position, isEnforced }))
+    log.push(...between, state.sign(records, position))
     read()
   }
   return { state, read, write }
@@ -102,13 +103,20 @@ test('the state of 0.3.0, and one whose key is lost, count as they are until the
   for (const values of [successor.read(), start(log, ['new']).read()]) deepEqual(values, { a: '1', b: '2', c: '3' })
 })
 
-test('a node of 0.3.0 can take over after the group has had it as a member', () => {
+test('stored state opens whole if a node of 0.3.0 has continued it after a signature that allowed that', () => {
   const log: Log = []
   const node = start(log)
   node.write([record('a', '1')])
-  node.write([roster], { isEnforced: false })
+  node.write([roster])
+  const [stored, ...signed] = log.pop()?.toReversed() ?? []
+  const signature = stored?.value && decodeSigned('state', stored.value, keysOf(['one']))
+  ok(stored && signature)
+  log.push([
+    ...signed,
+    { ...stored, value: encodeSigned('state', { ...signature, isEnforced: false }, keysOf(['one'])) },
+  ])
   log.push([roster, record('a', '2')])
-  deepEqual([node.read(), start(log).read()], [{ a: '2' }, { a: '2' }])
+  deepEqual(start(log).read(), { a: '2' })
   compact(log, log.length)
   deepEqual(start(log).read(), { a: '2' })
 })

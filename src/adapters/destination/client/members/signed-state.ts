@@ -43,8 +43,7 @@ const REPAIR_BYTES_MAX = 512 * 1024
 const IN_DOUBT =
   'the link state ends with records that look like those of a node, but have no signature of a key that this node ' +
   'has. If other nodes have used another secret key, add it. Otherwise start once with ' +
-  'lockstep.client.unsigned.state.policy set: to accept after a rollback to 0.3.0, or to discard if another client ' +
-  'wrote them'
+  'lockstep.client.unsigned.state.policy set: to accept if a node wrote them, or to discard if another client did'
 
 export class SignedState {
   readonly #options: SignedStateOptions
@@ -110,11 +109,11 @@ export class SignedState {
    * The batch for these records, with repairs and the signature. The caller has replayed the log below `position`, and
    * commits only if `acceptedOffset` stays the same up to the batch. Throws Refused if a repair could undo a node's work.
    */
-  sign(records: readonly StateRecord[], claim: Pick<StateSignature, 'position' | 'isEnforced'>): StateRecord[] {
+  sign(records: readonly StateRecord[], position: number): StateRecord[] {
     if (this.#isInDoubt) throw new Refused(IN_DOUBT)
     const written = new Set([SIGNATURE_ID, ...records.map(idOf)])
     const body: StateRecord[] = []
-    let vouchedBelow = claim.position
+    let vouchedBelow = position
     let bytes = 0
     for (const [id, { record, offset }] of this.#unsigned) {
       if (bytes > REPAIR_BYTES_MAX) {
@@ -126,8 +125,7 @@ export class SignedState {
       if (!written.has(id)) body.push({ key: record.key, value })
     }
     const batch = body.concat(records)
-    const isEnforced = claim.isEnforced || vouchedBelow < claim.position
-    const signature = { position: claim.position, vouchedBelow, isEnforced, digest: digestOf(batch) }
+    const signature = { position, vouchedBelow, isEnforced: true, digest: digestOf(batch) }
     return [...batch, storeRecord(SIGNATURE_KEY, encodeSigned('state', signature, this.#options.signatures))]
   }
 

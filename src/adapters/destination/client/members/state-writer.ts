@@ -115,7 +115,7 @@ export class StateWriter {
   }
 
   async #attempt(write: Write): Promise<boolean> {
-    const { replica, group } = this.#options
+    const { replica } = this.#options
     const { records, isCurrent, term } = write
     this.#mandateFor(write)
     if (this.#producerTerm !== term) await this.#producer.init()
@@ -123,10 +123,7 @@ export class StateWriter {
     if (await this.#wasCommitted(write)) return true
     if (!isCurrent()) return false
     const { acceptedOffset } = replica.signed
-    const isEnforced = group.assignment?.nodes.every(({ signsState }) => signsState) === true
-    const offset = await this.#producer.produce(
-      replica.signed.sign(records, { position: replica.position, isEnforced }),
-    )
+    const offset = await this.#producer.produce(replica.signed.sign(records, replica.position))
     let mayCommit = false
     try {
       if (offset < replica.position)
