@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { RUN_NODES } from '../../src/bin/node-commands.ts'
 import type { CommandRow, OptionRow } from '../../src/cli/command-row.ts'
 import { COMMANDS, GLOBAL_OPTIONS } from '../../src/cli/command-table.ts'
+import { intendedDifferences } from '../support/conformance/differences.ts'
 import { blocksOf, documents, proseOf } from '../support/documents/command-blocks.ts'
 
 const LANGUAGES = ['sh', 'json', 'properties', 'yaml', 'ts', 'text', 'mermaid']
@@ -101,6 +102,14 @@ test('every source path that the architecture names exists', () => {
   ok(paths.length > 30)
   deepStrictEqual(
     paths.filter(path => !existsSync(path)),
+    [],
+  )
+})
+
+test('every difference from Kafka that the conformance suites allow has its row in the reference', () => {
+  const text = proseOf('docs/reference/broker.md')
+  deepStrictEqual(
+    Object.values(intendedDifferences).filter(row => !text.includes(`\n| ${row} |`)),
     [],
   )
 })

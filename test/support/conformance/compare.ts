@@ -1,9 +1,6 @@
 // Runs scenarios against both nodes and compares what they saw; the frame of the conformance suites.
 import { deepStrictEqual } from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { repositoryRoot } from '../cache.ts'
 import { skipWithout, type Tool } from '../requirements.ts'
 import { intendedDifferences } from './differences.ts'
 import { type Fixture, startFixture } from './fixture.ts'
@@ -30,15 +27,6 @@ export function compareScenarios(scenarios: readonly Scenario[], { tools = [], p
   test('every scenario has a name of its own', () => {
     const names = scenarios.map(({ name }) => name)
     deepStrictEqual(names, [...new Set(names)])
-  })
-
-  test('every listed difference has its row in docs/reference/broker.md', async () => {
-    const text = await readFile(join(repositoryRoot, 'docs/reference/broker.md'), 'utf8')
-    const rows = new Set(Object.values(intendedDifferences))
-    deepStrictEqual(
-      [...rows].filter(row => !text.includes(`\n| ${row} |`)),
-      [],
-    )
   })
 
   for (const scenario of scenarios) {
