@@ -1,9 +1,8 @@
-# The default Lockstep alerts, for rule_files in prometheus.yml. docs/generated/alerts.md is written from them.
-# They rely on the job and the label "cluster" of scrape.yaml. Load either this file or lockstep-rules.yaml.
+# The Lockstep alerts, for rule_files in prometheus.yml. docs/generated/alerts.md is written from them.
+# They rely on the job and the label "cluster" of scrape.yaml.
 #
 # One outage pages once: a rule is silent while an earlier rule of the group fires for its cause. Keep the order, and
 # keep the "for" of the later rule longer. A pending alert silences nothing, or a cause that flaps would hide a fault.
-# Nodes before 0.6.0 lack lockstep_link_health_reason, so the rules also read the link's state and the mirrors' health.
 groups:
   - name: lockstep
     rules:
@@ -22,11 +21,7 @@ groups:
           remedy: "Start the nodes or brokers, or apply the remedy of the first warning. If you have removed the nodes on purpose, silence the alert for a day."
           runbook: docs/generated/alerts.md#lockstepclusterimpaired
       - alert: LockstepSourceLost
-        expr: |
-          group by (cluster, link) (
-            lockstep_link_health_reason{reason=~"SOURCE_UNAVAILABLE|LINK_FAILED"}
-            or lockstep_link_state{state=~"UNAVAILABLE|FAILED"} == 1
-          )
+        expr: group by (cluster, link) (lockstep_link_health_reason{reason=~"SOURCE_UNAVAILABLE|LINK_FAILED"})
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -46,10 +41,7 @@ groups:
           runbook: docs/generated/alerts.md#lockstepproducersblocked
       - alert: LockstepLinkUnhealthy
         expr: |
-          group by (cluster, link) (
-            lockstep_link_health_reason{health=~"UNHEALTHY|UNKNOWN"}
-            or lockstep_mirror_health{health=~"UNHEALTHY|UNKNOWN"} == 1
-          )
+          group by (cluster, link) (lockstep_link_health_reason{health=~"UNHEALTHY|UNKNOWN"})
           unless on (cluster) ALERTS{alertstate="firing",alertname="LockstepClusterImpaired"}
           unless on (cluster, link) ALERTS{alertstate="firing",alertname=~"LockstepSourceLost|LockstepProducersBlocked"}
         for: 5m
@@ -78,7 +70,6 @@ groups:
         expr: |
           group by (cluster, link) (
             lockstep_link_health_reason
-            or lockstep_mirror_health{health="DEGRADED"} == 1
             or lockstep_group_offsets{state=~"STALE|INCOMPLETE|CONFLICT"} > 0
             or lockstep_schema_subjects{state=~"FAILED|PENDING_RELEASE"} > 0
             or (lockstep_schema_sync_age_seconds > 300 unless on (cluster, link) lockstep_link_state{state="PAUSED"} == 1)
@@ -94,10 +85,17 @@ groups:
           remedy: "Apply the remedies that these commands print (docs/generated/health.md#health-reasons)."
           runbook: docs/generated/alerts.md#locksteplinkdegraded
       - alert: LockstepNodeNeedsAttention
+        # A node that has vanished from service discovery has no series, so the other nodes report it by its id.
         expr: |
           group by (cluster, instance, cause) (
             label_replace(up{job="lockstep"} == 0, "cause", "is down", "", "")
             or label_replace(lockstep_membership_fenced == 1, "cause", "is fenced", "", "")
+            or label_replace(
+              label_replace(group by (cluster, node) (lockstep_node_fenced == 1), "instance", "$1", "node", "(.*)")
+              unless on (cluster) (up{job="lockstep"} == 0 or lockstep_membership_fenced == 1),
+              "cause", "is fenced", "", ""
+            )
+            or label_replace(max_over_time(lockstep_membership_heartbeat_age_seconds[3m]) > 4.5, "cause", "gets late heartbeat responses", "", "")
             or label_replace(lockstep_client_mode_lease == 0, "cause", "has no lease", "", "")
             or label_replace(lockstep_credentials_refused > 0, "cause", "has refused credentials", "", "")
             or label_replace(max_over_time(lockstep_disk_failed[2m]) == 1, "cause", "has a failed disk", "", "")
@@ -106,6 +104,12 @@ groups:
             or label_replace(min_over_time(lockstep_membership_metadata_lag[5m]) > 0, "cause", "has stale metadata", "", "")
             or label_replace(abs(lockstep_membership_clock_skew_seconds) > 30, "cause", "has a wrong clock", "", "")
             or label_replace(min_over_time(lockstep_foreign_partitions[10m]) > 0, "cause", "reports foreign partitions", "", "")
+            or label_replace(min_over_time(lockstep_mirror_partitions_misplaced{condition="NOT_PREFERRED"}[10m]) > 0, "cause", "reports mirrors whose preferred leader is a Kafka broker", "", "")
+            or label_replace(
+              lockstep_mirror_partitions_below_min_java_isr > 0
+              unless on (cluster) lockstep_link_health_reason{reason=~"BROKER_OUT_OF_SYNC|NO_BROKER_IN_SYNC|UNDER_MIN_ISR"},
+              "cause", "leads mirrors with too few Kafka replicas for a promote", "", ""
+            )
             or label_replace(lockstep_disk_free_bytes / lockstep_disk_size_bytes < 0.15, "cause", "is short of disk space", "", "")
             or label_replace(process_open_fds{job="lockstep"} / process_max_fds > 0.8, "cause", "is short of file descriptors", "", "")
             or label_replace(nodejs_eventloop_lag_max_seconds{job="lockstep"} > 3 or increase(lockstep_main_loop_stalls_total[10m]) > 0, "cause", "hangs", "", "")
@@ -116,8 +120,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} {{ $labels.cause }}"
           description: "The node is down or impaired, or its disk, file descriptors or certificates are running out. If mirrors stop, a critical alert fires too."
-          check: "Look at `lockstep node list`, and at the node's `/readyz` and log."
-          remedy: "Remove the cause before another node fails. The detailed alerts of nodes describe each cause."
+          check: "Look at `lockstep node list`, and at the node's `/readyz` and log. In joined mode, look at `lockstep node placement` too."
+          remedy: "Remove the cause before another node fails (docs/reference/monitoring.md#causes-on-a-node)."
           runbook: docs/generated/alerts.md#lockstepnodeneedsattention
       - alert: LockstepMirroringPaused
         expr: group by (cluster, link) (lockstep_link_state{state="PAUSED"} == 1 or lockstep_mirror_state{state="PAUSED"} == 1)

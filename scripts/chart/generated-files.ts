@@ -1,7 +1,7 @@
 /** The contents of the files that `npm run generate:chart` writes, by their paths in the repository. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { parse, stringify } from 'yaml'
-import { defaultRulesFile, detailedRulesFile } from '../docs/alerts.ts'
+import { rulesFile } from '../docs/alerts.ts'
 import { CHART, renderChart } from './helm.ts'
 
 const VALUES = 'deploy/helm/manifests'
@@ -17,8 +17,7 @@ export function chartFiles(): Map<string, string> {
   return new Map([
     [containerfile, read(containerfile).replace(/^COPY lockstep-\S+/m, `COPY lockstep-${version}.tgz`)],
     [`${CHART}/Chart.yaml`, read(`${CHART}/Chart.yaml`).replace(/^(version|appVersion): .*/gm, `$1: ${version}`)],
-    [`${CHART}/files/alerts.yaml`, copyOf(defaultRulesFile)],
-    [`${CHART}/files/rules.yaml`, copyOf(detailedRulesFile)],
+    [`${CHART}/files/alerts.yaml`, copyOf(rulesFile)],
     [`${CHART}/files/dashboard.json`, read('deploy/grafana/lockstep.json')],
   ])
 }

@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
 import type { Page } from './markdown.ts'
 
-export const defaultRulesFile = 'deploy/prometheus/lockstep-alerts.yaml'
-export const detailedRulesFile = 'deploy/prometheus/lockstep-rules.yaml'
+export const rulesFile = 'deploy/prometheus/lockstep-alerts.yaml'
 
 export interface AlertRule {
   readonly alert: string
@@ -14,8 +13,8 @@ export interface AlertRule {
   readonly annotations: Readonly<Record<'summary' | 'description' | 'check' | 'remedy' | 'runbook', string>>
 }
 
-export function alertRules(file: string): AlertRule[] {
-  const text = readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')
+export function alertRules(): AlertRule[] {
+  const text = readFileSync(new URL(`../../${rulesFile}`, import.meta.url), 'utf8')
   return (parse(text) as { groups: { rules: AlertRule[] }[] }).groups.flatMap(({ rules }) => rules)
 }
 
@@ -27,9 +26,9 @@ const markdownOf = (annotation: string): string =>
     .replace(/\{\{[^}]*\}\}/g, 'N')
     .replace(/\(docs\/([^)]+)\)/g, '([details](../$1))')
 
-const sectionsOf = (file: string): string[] =>
-  alertRules(file).flatMap(({ alert, for: delay, labels, annotations: { summary, description, check, remedy } }) => [
-    `### ${alert}`,
+const sections = (): string[] =>
+  alertRules().flatMap(({ alert, for: delay, labels, annotations: { summary, description, check, remedy } }) => [
+    `## ${alert}`,
     markdownOf(`**${summary}** (${labels.severity}${delay ? `, after ${delay}` : ''}). ${description}`),
     markdownOf(`${check} ${remedy}`),
   ])
@@ -37,17 +36,12 @@ const sectionsOf = (file: string): string[] =>
 export const alertsPage = (): Page => ({
   name: 'alerts.md',
   title: 'Alerts',
-  sources: [defaultRulesFile, detailedRulesFile],
+  sources: [rulesFile],
   body: [
     'The rules expect the job `lockstep` and a `cluster` label, as in the ' +
       '[scrape config](../../deploy/prometheus/scrape.yaml). A lagging or failed mirror stays readable. ' +
       'Pause, resume, verify and explain are safe. Run failover and restore with `--dry-run` first.',
-    '## Default alerts',
-    `With [these rules](../../${defaultRulesFile}), one outage pages once.`,
-    ...sectionsOf(defaultRulesFile),
-    '## Detailed alerts',
-    `[These rules](../../${detailedRulesFile}) replace the default ones. They fire for each symptom, and many of them ` +
-      'for each topic.',
-    ...sectionsOf(detailedRulesFile),
+    `With [these rules](../../${rulesFile}), one outage pages once.`,
+    ...sections(),
   ].join('\n\n'),
 })

@@ -4,11 +4,10 @@
  */
 import { deepStrictEqual, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { alertRules, defaultRulesFile, detailedRulesFile } from '../../scripts/docs/alerts.ts'
+import { alertRules } from '../../scripts/docs/alerts.ts'
 import { dashboard } from '../../scripts/docs/dashboard.ts'
 import { dashboardSections } from '../../scripts/docs/dashboard-panels.ts'
 import { metricFamilies } from '../../scripts/docs/metrics.ts'
-import { alertCases } from '../support/alerts/alert-cases.ts'
 import { addedBy, groupedBy, metricsIn } from '../support/alerts/alert-rules.ts'
 import { outages } from '../support/alerts/outages.ts'
 
@@ -24,7 +23,7 @@ const families = new Map(
 // Made by Prometheus for every target.
 families.set('up', ADDED_LABELS)
 families.set('ALERTS', ['alertname', 'alertstate'])
-const rules = [defaultRulesFile, detailedRulesFile].flatMap(alertRules)
+const rules = alertRules()
 
 function problemsOf(expr: string): string[] {
   const used = metricsIn(expr)
@@ -59,10 +58,7 @@ test('every alert is about metrics and labels that exist', () => {
 })
 
 test('every alert has cases that try it, and every case is of an alert', () => {
-  const tried = new Set([
-    ...alertCases.filter(({ fires }) => fires !== 'never').map(({ alert }) => alert),
-    ...outages.flatMap(({ raises }) => raises),
-  ])
+  const tried = new Set(outages.flatMap(({ raises }) => raises))
   deepStrictEqual([...tried].sort(), rules.map(({ alert }) => alert).sort())
 })
 

@@ -138,8 +138,6 @@ monitoring:
   # The rules and the dashboard cover all clusters, so enable them in one release only.
   prometheusRule:
     enabled: false
-    # Recommended: with the default alerts, one outage pages once. False installs the detailed alerts (docs/reference/monitoring.md).
-    defaultAlerts: false
     labels: {}
   dashboard:
     enabled: false

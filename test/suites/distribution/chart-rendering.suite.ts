@@ -176,18 +176,15 @@ describe('the Helm chart', { skip: skipWithout('helm') }, () => {
 
   test('the rules and the dashboard arrive unchanged', () => {
     const manifests = render(joined)
-    deepStrictEqual(find(manifests, 'PrometheusRule').spec, parse(read('deploy/prometheus/lockstep-rules.yaml')))
+    deepStrictEqual(find(manifests, 'PrometheusRule').spec, parse(read('deploy/prometheus/lockstep-alerts.yaml')))
     deepStrictEqual(find(manifests, 'ConfigMap', 'lockstep-dashboard').data, {
       'lockstep.json': read('deploy/grafana/lockstep.json'),
     })
   })
 
-  test('the default alerts replace the detailed ones only on request', () => {
-    const rulesWith = (defaultAlerts: boolean | null): unknown =>
-      find(render({ monitoring: { prometheusRule: { enabled: true, defaultAlerts } } }), 'PrometheusRule').spec
-    deepStrictEqual(rulesWith(true), parse(read('deploy/prometheus/lockstep-alerts.yaml')))
-    // After helm upgrade --reuse-values, the value is missing.
-    deepStrictEqual(rulesWith(null), parse(read('deploy/prometheus/lockstep-rules.yaml')))
+  test('the stored values of release 0.6.0 still render, as helm upgrade --reuse-values needs', () => {
+    const manifests = render({ monitoring: { prometheusRule: { enabled: true, defaultAlerts: false } } })
+    deepStrictEqual(find(manifests, 'PrometheusRule').spec, parse(read('deploy/prometheus/lockstep-alerts.yaml')))
   })
 
   test('each pod advertises the node port of its own Service', () => {

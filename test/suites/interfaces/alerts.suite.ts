@@ -8,10 +8,9 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { stringify } from 'yaml'
-import { alertRules, defaultRulesFile, detailedRulesFile } from '../../../scripts/docs/alerts.ts'
+import { rulesFile } from '../../../scripts/docs/alerts.ts'
 import { dashboardSections } from '../../../scripts/docs/dashboard-panels.ts'
-import { type AlertCase, alertCases } from '../../support/alerts/alert-cases.ts'
-import { healthyCluster, lostSource, type Outage, outages } from '../../support/alerts/outages.ts'
+import { healthyCluster, type Outage, outages } from '../../support/alerts/outages.ts'
 import { runTool } from '../../support/child-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { LockstepNode } from '../../support/lockstep-process.ts'
@@ -19,10 +18,9 @@ import { skipWithout } from '../../support/requirements.ts'
 import { MirrorLink } from '../../support/scenarios/mirror-link.ts'
 
 const skip = skipWithout('promtool')
-const severityOf = new Map(alertRules(detailedRulesFile).map(({ alert, labels }) => [alert, labels.severity]))
 
 test('promtool finds nothing wrong with the rules', { skip }, async () => {
-  const { status, stdout, stderr } = await runTool('promtool', ['check', 'rules', defaultRulesFile, detailedRulesFile])
+  const { status, stdout, stderr } = await runTool('promtool', ['check', 'rules', rulesFile])
   equal(status, 0, `${stdout}${stderr}`)
 })
 
@@ -46,42 +44,12 @@ test('the queries of the dashboard are PromQL', { skip }, async () => {
   })
 })
 
-/** Asked for as the series ALERTS, which has no texts. */
-function promtoolTest({ alert, series, quiet, fires, labels }: AlertCase) {
-  const firing = `ALERTS{alertname="${alert}",alertstate="firing"}`
-  const samples = [{ labels: `${firing.slice(0, -1)},severity="${severityOf.get(alert)}",${labels}}`, value: 1 }]
-  return {
-    interval: '1m',
-    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-    promql_expr_test: [
-      { expr: firing, eval_time: `${quiet}m`, exp_samples: [] },
-      fires === 'never'
-        ? { expr: `max_over_time(${firing}[1h])`, eval_time: '60m', exp_samples: [] }
-        : { expr: firing, eval_time: `${fires}m`, exp_samples: samples },
-    ],
-  }
-}
-
-test('each alert fires when it should, as promtool computes it, and not before', { skip }, async () => {
-  const tests = alertCases.map(promtoolTest)
-  const rules = { rule_files: [resolve(detailedRulesFile)], evaluation_interval: '1m' }
-  const run = (cases: typeof tests) =>
-    withFile({ ...rules, tests: cases }, file => runTool('promtool', ['test', 'rules', file]))
-  const { status, stdout, stderr } = await run(tests)
-  equal(status, 0, `${stdout}${stderr}`)
-  // A case that expects something else is not passed over.
-  const [first] = tests
-  ok(first)
-  const wrong = { ...first, promql_expr_test: first.promql_expr_test.map(each => ({ ...each, exp_samples: [] })) }
-  equal((await run([wrong])).status, 1)
-})
-
 /** Counts the minutes in which an alert fires, but did not a minute earlier. */
 const notificationsIn = (minutes: number): string =>
   'sum by (alertname) (count_over_time(' +
   `(ALERTS{alertstate="firing"} unless ALERTS{alertstate="firing"} offset 1m)[${minutes}m:1m]))`
 
-function raise(rulesFile: string, cases: readonly Outage[]): ReturnType<typeof runTool> {
+function raise(cases: readonly Outage[]): ReturnType<typeof runTool> {
   const tests = cases.map(({ name, series, raises, minutes = 40 }) => ({
     interval: '1m',
     input_series: Object.entries({ ...healthyCluster, ...series }).map(([name, values]) => ({ series: name, values })),
@@ -101,20 +69,13 @@ function raise(rulesFile: string, cases: readonly Outage[]): ReturnType<typeof r
   return withFile(content, file => runTool('promtool', ['test', 'rules', file]))
 }
 
-test('with the default alerts, one outage pages once, and every health reason raises an alert', { skip }, async () => {
-  const { status, stdout, stderr } = await raise(defaultRulesFile, outages)
+test('one outage pages once, and every health reason raises an alert', { skip }, async () => {
+  const { status, stdout, stderr } = await raise(outages)
   equal(status, 0, `${stdout}${stderr}`)
 })
 
-test('the detailed alerts report a lost source for each of its mirrors', { skip }, async () => {
-  const raises = [
-    ...Array<string>(20).fill('LockstepMirrorUnhealthy'),
-    ...['LockstepLinkUnavailable', 'LockstepSchemasNotSynced', 'LockstepGroupOffsetsStale'],
-  ]
-  const { status, stdout, stderr } = await raise(detailedRulesFile, [
-    { name: 'lost', series: lostSource, raises, minutes: 45 },
-  ])
-  equal(status, 0, `${stdout}${stderr}`)
+test('promtool fails a case whose alert does not fire', { skip }, async () => {
+  equal((await raise([{ name: 'nothing is wrong', series: {}, raises: ['LockstepSourceLost'] }])).status, 1)
 })
 
 test('what a node says under /metrics can be read by Prometheus', { skip }, async () => {
@@ -128,7 +89,7 @@ test('what a node says under /metrics can be read by Prometheus', { skip }, asyn
       await eventually(async () => equal((await link.describe('orders')).mirror_status, 'ACTIVE'))
       const { body } = await east.rest.request('GET', '/metrics')
       match(String(body), /lockstep_mirror_state\{link="west",topic="orders",state="ACTIVE"\} 1\n/)
-      // 3 is what it says of matters of taste, such as the names that prom-client gives to figures of Node.js.
+      // 3 is what it says of matters of taste, such as the names that the Prometheus client gives to figures of Node.js.
       const { status, stdout, stderr } = await runTool('promtool', ['check', 'metrics'], { input: String(body) })
       ok(status === 0 || status === 3, `${stdout}${stderr}`)
       const about = `${stdout}${stderr}`.split('\n').filter(line => line.startsWith('lockstep_'))

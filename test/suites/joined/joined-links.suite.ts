@@ -8,7 +8,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { alertRules, defaultRulesFile, detailedRulesFile } from '../../../scripts/docs/alerts.ts'
+import { alertRules } from '../../../scripts/docs/alerts.ts'
 import { topicByName } from '../../../src/broker/metadata/metadata-image.ts'
 import {
   alterNodeConfigs,
@@ -113,8 +113,7 @@ test('a joined node tells all the figures that alerts are about', { skip }, asyn
   match(body, /^lockstep_node_fenced\{node="1001"\} 0$/m)
   match(body, /^lockstep_link_coordinator 1$/m)
   const reported = new Set([...body.matchAll(/^# TYPE (\S+) /gm)].map(([, name = '']) => name))
-  const rules = [defaultRulesFile, detailedRulesFile].flatMap(alertRules)
-  const wanted = rules.flatMap(({ expr }) => metricsIn(expr).map(({ name }) => name))
+  const wanted = alertRules().flatMap(({ expr }) => metricsIn(expr).map(({ name }) => name))
   const absent = [...new Set(wanted)].filter(name => !reported.has(name))
   // Only nodes in client mode have a lease. Prometheus makes the other two.
   deepStrictEqual(absent.sort(), ['ALERTS', 'lockstep_client_mode_lease', 'up'])

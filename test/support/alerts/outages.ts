@@ -1,4 +1,4 @@
-/** Outages as Prometheus sees them, each with all the default alerts that it may raise. */
+/** Outages as Prometheus sees them, each with all the alerts that it may raise. */
 import { healthReasons } from '../../../src/core/vocabulary/health-reasons.ts'
 
 type Series = Readonly<Record<string, string>>
@@ -30,10 +30,7 @@ export const healthyCluster: Series = {
   [`lockstep_link_coordinator{${first}}`]: always(1),
   [`lockstep_link_coordinator{${second}}`]: always(0),
   [`lockstep_link_state{${west},state="ACTIVE"}`]: always(1),
-  [`lockstep_link_state{${west},state="UNAVAILABLE"}`]: always(0),
   [`lockstep_link_state{${west},state="PAUSED"}`]: always(0),
-  [`lockstep_mirror_health{${west},topic="t0",health="UNHEALTHY"}`]: always(0),
-  [`lockstep_mirror_health{${west},topic="t0",health="DEGRADED"}`]: always(0),
 }
 
 type Code = keyof typeof healthReasons
@@ -41,14 +38,6 @@ type Code = keyof typeof healthReasons
 const reason = (code: Code, values: string = between(10), link: string = west): Series => ({
   [`lockstep_link_health_reason{${link},reason="${code}",health="${healthReasons[code].level}"}`]: values,
 })
-
-const unhealthyMirrors = (link: string = west): Series =>
-  Object.fromEntries(
-    Array.from({ length: 20 }, (_, n) => [
-      `lockstep_mirror_health{${link},topic="t${n}",health="UNHEALTHY"}`,
-      change(0, 1),
-    ]),
-  )
 
 const [CLUSTER, SOURCE, UNHEALTHY] = ['LockstepClusterImpaired', 'LockstepSourceLost', 'LockstepLinkUnhealthy']
 const [DEGRADED, NODE] = ['LockstepLinkDegraded', 'LockstepNodeNeedsAttention']
@@ -71,13 +60,10 @@ function alertOf(code: Code): string {
   return healthReasons[code].level === 'DEGRADED' ? DEGRADED : UNHEALTHY
 }
 
-/** The link's state follows the mirrors' health only after five failed probes. */
-export const lostSource: Series = {
-  ...unhealthyMirrors(),
+const lostSource: Series = {
   ...reason('SOURCE_UNAVAILABLE'),
   ...reason('LAG_UNKNOWN', between(20)),
   ...reason('RECOVERY_POINT_TOO_OLD', between(12)),
-  [`lockstep_link_state{${west},state="UNAVAILABLE"}`]: change(0, 1, 15),
   [`lockstep_group_offsets{${west},state="STALE"}`]: change(0, 40),
   [`lockstep_schema_sync_age_seconds{${west}}`]: `5x9 60+60x${OUTAGE_MINUTES}`,
 }
@@ -93,16 +79,15 @@ export const outages: readonly Outage[] = [
     series: reason(code),
     raises: [alertOf(code)],
   })),
-  { name: 'the source of 20 mirrors is lost', series: lostSource, raises: [SOURCE], minutes: 255 },
+  { name: 'the source is lost', series: lostSource, raises: [SOURCE], minutes: 255 },
   {
     name: 'the source returns, and the mirrors catch up',
     series: { ...reason('SOURCE_UNAVAILABLE', between(10, 20)), ...reason('LAGGING', between(20, 30)) },
     raises: [SOURCE],
   },
   {
-    name: 'a revoked ACL blocks 20 mirrors, which fail later',
+    name: 'a revoked ACL blocks the mirrors, which fail later',
     series: {
-      ...unhealthyMirrors(),
       ...reason('PARTITION_BLOCKED', between(10, 20)),
       ...reason('MIRROR_FAILED', between(20)),
       ...reason('TASK_FAILING'),
@@ -112,8 +97,6 @@ export const outages: readonly Outage[] = [
   {
     name: 'the brokers of two links fail',
     series: {
-      ...unhealthyMirrors(),
-      ...unhealthyMirrors(north),
       ...reason('NOT_REPLICATED', between(10, 11)),
       ...reason('NO_BROKER_IN_SYNC', between(11)),
       ...reason('UNDER_MIN_ISR', between(10), north),
@@ -185,8 +168,33 @@ export const outages: readonly Outage[] = [
     series: { [`lockstep_incidents_total{${first},kind="truncation"}`]: change(0, 1), ...reason('MIRROR_FAILED') },
     raises: [UNHEALTHY],
   },
-  { name: 'a node of an earlier release has unhealthy mirrors', series: unhealthyMirrors(), raises: [UNHEALTHY] },
-  ...alone(SOURCE, [{ [`lockstep_link_state{${west},state="UNAVAILABLE"}`]: change(0, 1) }]),
+  {
+    name: 'a joined node stops, and the controller fences it',
+    series: { [`up{${second}}`]: change(1, 0), [`lockstep_node_fenced{${first},node="1002"}`]: change(0, 1) },
+    raises: [NODE],
+  },
+  {
+    name: 'a joined node vanishes from service discovery, and two others report it',
+    series: {
+      [`up{${second}}`]: change(1, 'stale'),
+      [`lockstep_node_fenced{${first},node="1002"}`]: change(0, 1),
+      [`lockstep_node_fenced{${ofNode(3)},node="1002"}`]: change(0, 1),
+    },
+    raises: [NODE],
+  },
+  {
+    name: 'one heartbeat response is late',
+    series: { [`lockstep_membership_heartbeat_age_seconds{${second}}`]: `1x9 6 ${always(1)}` },
+    raises: [],
+  },
+  {
+    name: 'a Kafka broker leaves the ISR, so a promote would wait',
+    series: {
+      ...reason('BROKER_OUT_OF_SYNC'),
+      [`lockstep_mirror_partitions_below_min_java_isr{${second}}`]: change(0, 4),
+    },
+    raises: [DEGRADED],
+  },
   ...alone('LockstepRecordsAtRisk', [
     ...['out_of_range', 'lost_marker', 'lost_tombstone', 'lost_replicas', 'group_beyond_end', 'fence_changed'].map(
       kind => ({ [`lockstep_incidents_total{${first},kind="${kind}"}`]: change(0, 1) }),
@@ -194,7 +202,6 @@ export const outages: readonly Outage[] = [
     { [`lockstep_damaged_leader_total{${first}}`]: between(10) },
   ]),
   ...alone(DEGRADED, [
-    { [`lockstep_mirror_health{${west},topic="t0",health="DEGRADED"}`]: change(0, 1) },
     { [`lockstep_group_offsets{${west},state="CONFLICT"}`]: between(10) },
     { [`lockstep_schema_subjects{${west},state="PENDING_RELEASE"}`]: change(0, 2) },
     { [`lockstep_schema_sync_age_seconds{${west}}`]: change(5, 400) },
@@ -219,8 +226,11 @@ export const outages: readonly Outage[] = [
       'lockstep_membership_metadata_stopped',
       'lockstep_membership_metadata_lag',
       'lockstep_foreign_partitions',
+      'lockstep_mirror_partitions_below_min_java_isr',
       'lockstep_main_loop_stalls_total',
     ].map(metric => ({ [`${metric}{${second}}`]: change(0, 1) })),
+    { [`lockstep_membership_heartbeat_age_seconds{${second}}`]: `1x9 ${'6 1 '.repeat(20)}`.trim() },
+    { [`lockstep_mirror_partitions_misplaced{${first},condition="NOT_PREFERRED"}`]: change(0, 2) },
     { [`lockstep_client_mode_lease{${second}}`]: change(1, 0) },
     { [`lockstep_membership_clock_skew_seconds{${second}}`]: change(0, -300) },
     { [`nodejs_eventloop_lag_max_seconds{${second}}`]: change(0, 12) },

@@ -6,5 +6,5 @@ metadata:
   labels:
     {{- merge (include "lockstep.labels" . | fromYaml) .Values.monitoring.prometheusRule.labels | toYaml | nindent 4 }}
 spec:
-  {{- .Files.Get (.Values.monitoring.prometheusRule.defaultAlerts | default false | ternary "files/alerts.yaml" "files/rules.yaml") | nindent 2 }}
+  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
 {{- end }}
