@@ -1,6 +1,6 @@
 /**
  * The second direction of a plan for disaster recovery: nodes in client mode at the source, and their half of a
- * bidirectional link. A script may use only the one-way link, so these grants and problems stay apart from the plan's own.
+ * bidirectional link. These grants stay apart from the plan's own, because each cluster's uninstall.sh revokes its own.
  */
 import { join } from 'node:path'
 import { AclResource } from '../../broker/metadata/authorizer.ts'
@@ -108,7 +108,7 @@ export function withBothGrants(plan: Plan): Plan {
 
 const nextRestPort = ({ nodes }: PlanDraft): number => Math.max(...nodes.map(node => node.restPort)) + PORTS_PER_NODE
 
-/** Each script revokes what it has granted, so no grant may be in both. */
+/** Each direction has its own uninstall.sh, so no grant may be in both. */
 function without(grants: readonly Grant[], others: readonly Grant[]): Grant[] {
   const keyOf = ({ resource, patternType, name }: Grant): string => `${resource} ${patternType} ${name}`
   const granted = new Set(others.flatMap(grant => grant.operations.map(operation => `${operation} ${keyOf(grant)}`)))

@@ -149,10 +149,10 @@ test("a Kafka 3.9 cluster without a protocol map is joined, under ids that are n
   match(report, /Checks The files have passed .*exit 0$/)
 })
 
-test('a plan writes as many nodes as it states, and always node.properties', { skip }, async () => {
+test('a plan writes as many nodes as it states', { skip }, async () => {
   for (const [purpose, count, files] of [
     ['migration', 1, ['node.properties']],
-    ['disaster-recovery', 2, ['node-1.properties', 'node-2.properties', 'node.properties']],
+    ['disaster-recovery', 2, ['node-1.properties', 'node-2.properties']],
   ] as const) {
     const options = `--for ${purpose} --directory ${purpose} -o json 2> /dev/null`
     const plan = JSON.parse(await site.run(`${from(kerberized.bootstrap, 'orders')} ${to(bare.bootstrap)} ${options}`))

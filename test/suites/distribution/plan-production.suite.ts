@@ -212,8 +212,8 @@ test('without a certificate, both directions use generated ones, and Prometheus 
   ])
   t.after(() => prometheus.stop())
   await startService(t, 'pair/failback', 'node')
-  await site.run('lockstep apply -f pair/failback/destination-links.yaml --context pair/context.json')
-  await site.run('lockstep apply -f pair/failback/source-links.yaml --context pair/failback/context.json')
+  await site.run('lockstep apply -f pair/links.yaml --context pair/context.json')
+  await site.run('lockstep apply -f pair/failback/links.yaml --context pair/failback/context.json')
   // A node that does not hold the mirror asks the other one, whose certificate it must trust.
   for (const url of JSON.parse(contexts[0] ?? '').url.split(','))
     await eventually(async () => {
@@ -255,13 +255,10 @@ test("planning again keeps the passwords, the operator's own files, and edited o
   )
   const secrets = (): Promise<string[]> =>
     Promise.all(['users', 'metrics.password'].map(name => site.read(`again/${name}`)))
-  await mkdir(pathOf('again'))
-  await writeFile(pathOf('again/scrape.yaml'), 'mine')
   await site.run(command)
   const first = await secrets()
   await appendFile(pathOf('again/lockstep@.service'), '# mine\n')
   await site.run(`${command} --granted-for client`)
   deepStrictEqual(await secrets(), first)
   match(await site.read('again/lockstep@.service'), /# mine/)
-  strictEqual(await site.read('again/scrape.yaml'), 'mine')
 })

@@ -271,7 +271,7 @@ test('one runbook leads to the standby and back, with client mode at both cluste
   await run(site.commandsOf('twin')[0] ?? '')
   await assertFiles('twin')
   doesNotMatch(await site.read('twin/RUNBOOK.md'), /Revoke that/)
-  doesNotMatch(await site.read('twin/links.yaml'), /BIDIRECTIONAL/)
+  for (const name of ['links.yaml', 'values.yaml']) match(await site.read(`twin/${name}`), /BIDIRECTIONAL/)
   match(await site.read('twin/context.json'), /"name": "destination",\s+"peer": "failback\/context\.json"/)
   match(await site.read('twin/failback/context.json'), /"name": "source",\s+"peer": "\.\.\/context\.json"/)
   const commands = site.commandsOf('twin')

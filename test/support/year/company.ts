@@ -153,8 +153,12 @@ export class Company {
         `--destination-bootstrap-server ${west.kafka.bootstrap} --destination-command-config west.properties ` +
         `${await nodeOption(2)} ${await nodeOption(brokers > 1 ? 2 : 1, '--source-node')}`,
     )
-    const scripts = this.runsRelease ? ['grants.sh', 'failback/grants.sh'] : ['grants-both-ways.sh']
+    const scripts = this.runsRelease ? ['grants.sh', 'failback/grants.sh'] : ['grants.sh']
     for (const script of scripts) await this.#runGrants(join(folder, 'dr', script))
+    // The plan of an earlier release has other names for the halves of the link.
+    if (this.runsRelease)
+      for (const [half, region] of Object.entries({ source: east, destination: west }))
+        copyFileSync(join(folder, `dr/failback/${half}-links.yaml`), join(folder, linksFileOf(region)))
     if (mode === 'joined')
       copyFileSync(join(west.kafka.node(1).dataDirectory, '../server.properties'), join(folder, 'dr/broker.properties'))
     // On its own host, a node has its own stores at the brokers' paths.
@@ -212,7 +216,6 @@ export class Company {
   }
 }
 
-export const linksFileOf = ({ name }: Region): string =>
-  `dr/failback/${name === 'west' ? 'destination' : 'source'}-links.yaml`
+export const linksFileOf = ({ directory }: Region): string => `${directory}/links.yaml`
 
 export const applyOf = (region: Region): string => `apply -f ${linksFileOf(region)}`

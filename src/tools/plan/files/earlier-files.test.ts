@@ -54,40 +54,41 @@ test("another file with the name of a plan's is neither deleted nor overwritten"
   }
 })
 
-/** Writes the files of two nodes, whose addresses `--node` has given or the plan has chosen. Resolves to their names. */
-async function planTwoNodes(directory: string, addresses: 'given' | 'chosen'): Promise<string[]> {
+/** Writes the files of two nodes. Resolves to their names. */
+async function planTwoNodes(directory: string): Promise<string[]> {
   const nodes = [8090, 8190].map(restPort => ({ host: '127.0.0.1', restPort }))
   const plan = {
     nodes,
     nodeIds: [1001, 1002],
-    request: { nodes: addresses === 'given' ? nodes : [] },
+    request: { nodes: [] },
     place: { directory },
     source: { access: { security: new Map() } },
   } as unknown as Plan
   const earlier = await earlierFiles(directory)
   const runbook = RELEASED['RUNBOOK.md'].replace('node.properties', 'node-1.properties ./plan/node-2.properties')
-  const planned = nodeFiles(plan, earlier.foreign).set('RUNBOOK.md', runbook)
+  const planned = nodeFiles(plan).set('RUNBOOK.md', runbook)
   await replaceFiles(directory, earlier, keepingEdits(planned, new Map()).files)
   return (await readdir(directory)).filter(name => name.startsWith('node')).sort()
 }
 
-// A script for 0.4.0 starts node.properties, and one for 0.5.0 starts the numbered files.
-test('without --node, the first node has both file names, and still counts as one node', async t => {
-  const directory = await directoryWith(t, RELEASED)
-  const numbered = ['node-1.properties', 'node-2.properties']
-  const read = (name: string): Promise<string> => readFile(join(directory, name), 'utf8')
-  deepStrictEqual(await planTwoNodes(directory, 'chosen'), [...numbered, 'node.properties'])
-  strictEqual((await read('node.properties')).replace(/^#.*\n/, ''), await read('node-1.properties'))
+// Release 0.6.0 wrote node.properties as a copy of node-1.properties.
+test('a node with two files counts as one node, and keeps one file', async t => {
+  const directory = await directoryWith(t, {
+    ...RELEASED,
+    'RUNBOOK.md': `${RELEASED['RUNBOOK.md']}./plan/node-1.properties\n`,
+    'node-1.properties': RELEASED['node.properties'],
+  })
   deepStrictEqual(
     earlierNodes(await earlierFiles(directory)).map(({ id }) => id),
-    [1001, 1002],
+    [1001],
   )
-  deepStrictEqual(await planTwoNodes(directory, 'given'), numbered)
+  deepStrictEqual(await planTwoNodes(directory), ['node-1.properties', 'node-2.properties'])
 })
 
 test("an operator's own node.properties beside the numbered files stays, and stops no plan", async t => {
   const directory = await directoryWith(t, { 'node.properties': RELEASED['node.properties'] })
-  for (const addresses of ['chosen', 'chosen', 'given'] as const) await planTwoNodes(directory, addresses)
+  await planTwoNodes(directory)
+  await planTwoNodes(directory)
   strictEqual(await readFile(join(directory, 'node.properties'), 'utf8'), RELEASED['node.properties'])
 })
 

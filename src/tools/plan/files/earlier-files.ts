@@ -25,10 +25,7 @@ export const NEW_SUFFIX = '.new'
 export const UNIT_FILE = 'lockstep@.service'
 export const ADMIN_FILE = 'standalone-admin.properties'
 export const SCRAPE_FILE = 'scrape.yaml'
-export const BOTH_GRANTS_FILE = 'grants-both-ways.sh'
 export const BOTH_HALVES_FILE = 'link-both-ways.sh'
-export const HALF_FILES = { source: 'source-links.yaml', destination: 'destination-links.yaml' } as const
-export const SINGLE_NODE_FILE = 'node.properties'
 export const NODE_FILE = /^node(-\d+)?\.properties$/
 
 const NODE_MARKS = [/^rest\.users\s*=/m, /^lockstep\.secret\.key\.file\s*=.*secret\.key$/m]
@@ -40,18 +37,19 @@ const GRANTS_MARKS = [/^# A grant does not override a DENY\. uninstall\.sh revok
 const MARKS: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ['RUNBOOK.md', [/^# (Migration|Disaster recovery) from /m, /in the directory in which you ran `lockstep plan`\./]],
   ['links.yaml', LINKS_MARKS],
-  [HALF_FILES.source, LINKS_MARKS],
-  [HALF_FILES.destination, LINKS_MARKS],
   ['values.yaml', [/^# Values for deploy\/helm\/lockstep\. Set image\.repository, and create these Secrets first/m]],
   ['context.json', [/"password":\s*"\$\{file:[^"]*users:[\w.-]+\}"/]],
   ['grants.sh', GRANTS_MARKS],
-  [BOTH_GRANTS_FILE, GRANTS_MARKS],
   [BOTH_HALVES_FILE, [/^# Applies both halves of the link\./m]],
   ['uninstall.sh', [/^# The grants that this plan and earlier ones have proposed\.$/m]],
   [UNIT_FILE, [/^# The nodes of this plan, for \/etc\/systemd\/system\./m]],
   [SCRAPE_FILE, [/^# The nodes of this plan, for Prometheus /m]],
   [ADMIN_FILE, [/^# The administrator of the standalone node, /m]],
-  [CHECKSUM_FILE, [/^[0-9a-f]{64} {2}RUNBOOK\.md$/m]],
+  [CHECKSUM_FILE, [/^[0-9a-f]{64} {2}(RUNBOOK\.md|context\.json)$/m]],
+  // A directory of release 0.5.0 or 0.6.0 has these too. A new plan deletes them, so that no stale link is applied.
+  ['source-links.yaml', LINKS_MARKS],
+  ['destination-links.yaml', LINKS_MARKS],
+  ['grants-both-ways.sh', GRANTS_MARKS],
 ])
 
 function marksOf(file: string): readonly RegExp[] | undefined {
@@ -89,7 +87,7 @@ export function earlierNodes({ ofPlan }: EarlierFiles): EarlierNode[] {
     const address = /^listeners\s*=\s*\w+:\/\/([^,\s]+)/m.exec(text)?.[1] ?? ''
     return id === undefined ? [] : { id: Number(id), address, firstPodId }
   })
-  // The first node can have two files. Counted twice, it would pass its id on to two new nodes.
+  // In a directory of release 0.6.0, the first node can have two files. Counted twice, it would give two nodes its id.
   return [...new Map(nodes.map(node => [node.id, node])).values()]
 }
 

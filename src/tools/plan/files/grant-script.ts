@@ -63,16 +63,17 @@ const argumentLines = (script: string, sides: readonly Side[]): string[] =>
 const toolCommands = (plan: PlanDraft, sides: readonly Side[], action?: string): string[] =>
   sides.flatMap(side => grantCommands(plan, side, action)).map(command => command.replace('kafka-acls', '"$tool"'))
 
-export const grantScript = (plan: PlanDraft, { name = 'grants.sh', plansAgain = true } = {}): string =>
+export const grantScript = (plan: PlanDraft): string =>
   [
     '#!/bin/sh',
     '# Each command names only resources that are closed to the principal already, so it locks out no other client.',
     '# A grant does not override a DENY. uninstall.sh revokes these grants.',
     'set -e',
-    ...argumentLines(name, sidesToGrant(plan)),
+    ...argumentLines('grants.sh', sidesToGrant(plan)),
     TOOL,
     ...toolCommands(plan, sidesToGrant(plan)),
-    ...(plansAgain ? [`cd ${shellWord(process.cwd())}`, `exec ${planAgain(plan)}`] : []),
+    `cd ${shellWord(process.cwd())}`,
+    `exec ${planAgain(plan)}`,
     '',
   ].join('\n')
 

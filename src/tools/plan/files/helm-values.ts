@@ -4,6 +4,7 @@ import { shellWord } from '../../../core/shell-words.ts'
 import { dependenciesOf } from '../client-references.ts'
 import type { PlanDraft } from '../plan.ts'
 import type { ClusterScan } from '../scan/cluster-scan.ts'
+import type { Side } from './grant-script.ts'
 import { linkEntry } from './link-entry.ts'
 import {
   clientModeEntries,
@@ -49,7 +50,8 @@ function inSecret(secret: string, properties: Properties) {
   }
 }
 
-export function helmValues(plan: PlanDraft): { comment: string; values: object } {
+/** `half` is that of `linkEntry`. */
+export function helmValues(plan: PlanDraft, half?: Side): { comment: string; values: object } {
   const { destination, choice, estimates, place } = plan
   // The chart generates a certificate of its own for the pods' names.
   const hasOwnCertificate = plan.request.restTls !== undefined && !plan.request.restTls.isGenerated
@@ -90,7 +92,7 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
     mode: choice.mode,
     ...ofMode,
     ...(hasOwnCertificate && TLS_SECRET),
-    // An upgrade with --reuse-values would keep the default of an earlier chart.
+    // This is the chart's default, but helm upgrade --reuse-values takes its defaults from the installed release.
     rest: { tls: true },
     ...(estimates.diskBytes && {
       storage: { size: `${Math.ceil((estimates.diskBytes / GIB) * (destination ? 1 : 1.5)) + 1}Gi` },
@@ -101,7 +103,7 @@ export function helmValues(plan: PlanDraft): { comment: string; values: object }
       extraVolumeMounts: [{ name: 'node-files', mountPath: '/etc/lockstep-node', readOnly: true }],
     }),
     ...(link.commands.length > 0 && { linkSecrets: { existingSecret: 'lockstep-links' } }),
-    links: [linkEntry(plan, link.properties)],
+    links: [linkEntry(plan, link.properties, half)],
   }
   return { comment, values }
 }

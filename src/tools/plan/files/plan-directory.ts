@@ -8,12 +8,10 @@ import { FAILBACK_DIRECTORY, withBothGrants } from '../failback.ts'
 import type { CheckedPlan, Failback, Plan, PlanDraft } from '../plan.ts'
 import {
   ADMIN_FILE,
-  BOTH_GRANTS_FILE,
   BOTH_HALVES_FILE,
   CHECKSUM_FILE,
   type EarlierFiles,
   earlierFiles,
-  HALF_FILES,
   PlanDirectoryError,
   SCRAPE_FILE,
   UNIT_FILE,
@@ -29,7 +27,7 @@ import { migrationRunbook } from './runbook.ts'
 import { scrapeConfig } from './scrape-config.ts'
 import { serviceUnit } from './service-unit.ts'
 import { adminSecurity, isSecuredStandalone } from './standalone-security.ts'
-import { bothHalvesScript, failbackPointer, standbyRunbook } from './standby-runbook.ts'
+import { bothHalvesScript, standbyRunbook } from './standby-runbook.ts'
 
 export type FormatYaml = (data: object, comment: string) => string
 
@@ -51,31 +49,31 @@ const PAIR: Readonly<Record<Side, Pairing>> = {
   source: { name: 'source', peer: '../context.json' },
 }
 
-const ONE_WAY =
-  '\nThe link in this file is one-way, and has no failback. RUNBOOK.md creates a bidirectional link instead.'
+/** The chart knows only its own cluster. */
+const OTHER_HALF = `\nThe link is bidirectional. Apply its other half, ${FAILBACK_DIRECTORY}/links.yaml, at the source (RUNBOOK.md).`
 
 /** Rejects with PlanDirectoryError if a file that no plan wrote is in the way. */
 export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<WrittenFiles> {
   const { failback } = plan
-  const linksFile = (of: PlanDraft, half?: Side): string =>
+  const linksFile = (of: PlanDraft, half: Side | undefined): string =>
     formatYaml(
       { links: [linkEntry(of, of.source.access.security, half)] },
-      `For lockstep apply (docs/reference/automation.md).${failback && !half ? ONE_WAY : ''}`,
+      `For lockstep apply (docs/reference/automation.md).${half ? `\nThis is the ${half}'s half of a bidirectional link. ${BOTH_HALVES_FILE} applies both halves.` : ''}`,
     )
-  const helm = helmValues(plan)
-  const back = failback && (await wayBackOf(plan, failback))
+  const half = failback && 'destination'
+  const helm = helmValues(plan, half)
+  const uninstallAtSource = failback && (await uninstallAtSourceOf(plan, failback))
+  const granting = withBothGrants(plan)
   const first = await writeDirectory(plan, { formatYaml, pairing: failback && PAIR.destination }, earlierScript => {
     const uninstall = uninstallScript(plan, earlierScript)
-    const lacksGrants = sidesToGrant(plan).length > 0
     return {
       'RUNBOOK.md':
         plan.request.purpose === 'migration'
           ? migrationRunbook(plan, uninstall)
-          : standbyRunbook(plan, uninstall, back?.uninstall),
-      'links.yaml': linksFile(plan),
-      'values.yaml': formatYaml(helm.values, helm.comment + (failback ? ONE_WAY : '')),
-      'grants.sh': lacksGrants && grantScript(plan),
-      [BOTH_GRANTS_FILE]: lacksGrants && back?.grants && grantScript(withBothGrants(plan), { name: BOTH_GRANTS_FILE }),
+          : standbyRunbook(plan, uninstall, uninstallAtSource),
+      'links.yaml': linksFile(plan, half),
+      'values.yaml': formatYaml(helm.values, helm.comment + (failback ? OTHER_HALF : '')),
+      'grants.sh': sidesToGrant(granting).length > 0 && grantScript(granting),
       [BOTH_HALVES_FILE]: failback && bothHalvesScript(),
       [ADMIN_FILE]: isSecuredStandalone(plan) && adminFile(plan),
       'uninstall.sh': uninstall?.text,
@@ -83,11 +81,8 @@ export async function writePlan(plan: Plan, formatYaml: FormatYaml): Promise<Wri
   })
   if (!failback) return first
   const second = await writeDirectory(failback.swapped, { formatYaml, pairing: PAIR.source }, () => ({
-    'RUNBOOK.md': failbackPointer(plan, failback),
-    [HALF_FILES.source]: linksFile(failback.swapped, 'source'),
-    [HALF_FILES.destination]: linksFile(plan, 'destination'),
-    'grants.sh': back?.grants,
-    'uninstall.sh': back?.uninstall?.text,
+    'links.yaml': linksFile(failback.swapped, 'source'),
+    'uninstall.sh': uninstallAtSource?.text,
   }))
   const below = (names: readonly string[]): string[] => names.map(name => join(FAILBACK_DIRECTORY, name))
   return { names: [...first.names, ...below(second.names)], kept: [...first.kept, ...below(second.kept)] }
@@ -102,17 +97,10 @@ const adminFile = (plan: PlanDraft): string =>
     ]),
   )}`
 
-/** The scripts in failback/. */
-async function wayBackOf(
-  plan: Plan,
-  { swapped, grants }: Failback,
-): Promise<{ grants: string | false; uninstall: UninstallScript | undefined }> {
-  const granting = { ...plan, grants, choice: swapped.choice }
+/** The script in failback/, which removes the source's nodes and revokes the grants that only the way back needs. */
+async function uninstallAtSourceOf(plan: Plan, { swapped, grants }: Failback): Promise<UninstallScript | undefined> {
   const { ofPlan } = await earlierFiles(swapped.place.directory)
-  return {
-    grants: sidesToGrant(granting).length > 0 && grantScript(granting, { plansAgain: false }),
-    uninstall: uninstallScript(granting, ofPlan.get('uninstall.sh') ?? '', 'source'),
-  }
+  return uninstallScript({ ...plan, grants, choice: swapped.choice }, ofPlan.get('uninstall.sh') ?? '', 'source')
 }
 
 /** Writes the files of the plan's nodes, and those of `textsOf`, which takes the earlier `uninstall.sh`. */
@@ -134,17 +122,13 @@ async function writeDirectory(
   // An operator who types --force asks for new files. One who runs grants.sh does not.
   const mayStay = plan.request.granted ? earlier.ofPlan : new Map<string, string>()
   const scrape = scrapeConfig(plan)
-  const ofService: [string, string][] = [
-    [UNIT_FILE, serviceUnit(plan)],
-    [SCRAPE_FILE, formatYaml(scrape.values, scrape.comment)],
-  ]
   const texts = Object.entries(textsOf(earlier.ofPlan.get('uninstall.sh') ?? ''))
   const planned = new Map([
     ...texts.flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
-    ...nodeFiles(plan, earlier.foreign),
+    ...nodeFiles(plan),
     ['context.json', `${JSON.stringify(context, null, 2)}\n`],
-    // Release 0.5.0 left these names to the operator.
-    ...ofService.filter(([name]) => !earlier.foreign.includes(name)),
+    [UNIT_FILE, serviceUnit(plan)],
+    [SCRAPE_FILE, formatYaml(scrape.values, scrape.comment)],
   ])
   const { files, kept } = keepingEdits(planned, mayStay)
   const ofPlan = new Map([...earlier.ofPlan].filter(([name]) => !kept.includes(name)))

@@ -39,7 +39,7 @@ export async function openPlace(shownDirectory: string): Promise<PlanPlace> {
   await once('secret.key', `${randomBytes(32).toString('base64')}\n`)
   await once('users', `lockstep-${randomBytes(4).toString('hex')}: ${newPassword()}\n`)
   await once('.gitignore', `secret.key\nusers\n${BROKER_FILE}\ndata-*/\nstranded/\n`)
-  // A plan of an earlier release has not listed these.
+  // An existing file may lack these secrets.
   const ignored = await readUserText(join(directory, '.gitignore'))
   const unlisted = [METRICS_PASSWORD_FILE, ADMIN_PASSWORD_FILE, 'tls-*.pem'].filter(
     name => !ignored.split(/\r?\n/).includes(name),

@@ -95,10 +95,7 @@ const PERMISSION_PAGES: Readonly<Record<Side, string>> = {
   destination: 'docs/reference/client-mode.md',
 }
 
-export function grantStep(
-  { plan, file }: Writing,
-  { script = 'grants.sh', plansAgain = true, hasBothDirections = false } = {},
-): Step[] {
+export function grantStep({ plan, file }: Writing, { hasBothDirections = false } = {}): Step[] {
   const sides = sidesToGrant(plan)
   const others = SIDES.filter(side => plan.grants[side].length > 0 && !takesKafkaAcls(plan[side]))
   if (sides.length + others.length === 0) return []
@@ -106,9 +103,8 @@ export function grantStep(
   const ofScript = [
     `Read the script, which needs \`kafka-acls\`. Pass it an administrator's client file for the ${sides.join(' and the ')}.`,
     ...unnamed.map(side => `Export ${principalVariableOf(side)} with the client's \`User:NAME\` at the ${side}.`),
-    block(`sh ${file(script)} ${sides.map(adminFileOf).join(' ')}`),
-    plansAgain &&
-      `The script then plans again, with what the clusters have hidden so far. It replaces these files, unless you have edited them. If it writes \`${script}.new\` beside your edited script, run that one next. **Continue with the new runbook.**`,
+    block(`sh ${file('grants.sh')} ${sides.map(adminFileOf).join(' ')}`),
+    'The script then plans again, with what the clusters have hidden so far. It replaces these files, unless you have edited them. If it writes `grants.sh.new` beside your edited script, run that one next. **Continue with the new runbook.**',
   ]
   const parts = [
     ...others.map(side => {
@@ -117,10 +113,9 @@ export function grantStep(
         ? `Add the actions in ${page} to the IAM policy for the ${side}.`
         : `The ${side} takes no ACLs from \`kafka-acls\`, so grant the permissions in ${page} with its own tools.`
     }),
-    ...(sides.length > 0 ? ofScript : []),
-    ...(sides.length === 0 && plansAgain
-      ? ['Then plan again, and continue with the new runbook.', block(plan.request.again)]
-      : []),
+    ...(sides.length > 0
+      ? ofScript
+      : ['Then plan again, and continue with the new runbook.', block(plan.request.again)]),
   ]
   return [{ title: 'Grant the missing permissions', parts }]
 }

@@ -1,6 +1,6 @@
 /** The files of a plan for disaster recovery. The suite `distribution/plan` follows them on Kafka. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -72,35 +72,66 @@ test('the whole cycle takes 12 commands in one runbook', async t => {
   const commands = cycleOf(await read('RUNBOOK.md'))
   ok(commands.length <= 12, `${commands.length} commands`)
   deepStrictEqual(commands, [
-    'sh grants-both-ways.sh',
+    'sh grants.sh',
     'install',
     ...Array(3).fill('lockstep server'),
     'sh link-both-ways.sh',
     ...['drill', 'switchover', 'switchover', 'failover', 'failback', 'switchover'].map(verb => `lockstep ${verb}`),
   ])
-  deepStrictEqual(cycleOf(await read('failback/RUNBOOK.md')), [])
 })
 
-test('the files of release 0.5.0 keep their grants and their links', async t => {
-  const read = await written(await longestPlan(t))
-  const granted = async (name: string): Promise<string[]> => (await read(name)).match(/(?<=--topic )\w+|^exec/gm) ?? []
-  deepStrictEqual(await granted('grants.sh'), ['forth', 'exec'])
-  deepStrictEqual(await granted('failback/grants.sh'), ['back', 'back'])
-  deepStrictEqual(await granted('grants-both-ways.sh'), ['forth', 'back', 'back', 'exec'])
-  for (const name of ['links.yaml', 'values.yaml']) {
-    doesNotMatch(await read(name), /BIDIRECTIONAL/)
-    match(await read(name), /^# The link in this file is one-way/m)
-  }
+const namesIn = async ({ request }: Plan): Promise<string[]> =>
+  (await readdir(request.directory, { recursive: true })).filter(name => /grants|links|RUNBOOK|node/.test(name)).sort()
+
+const ONE_FOR_EACH_PURPOSE = [
+  'RUNBOOK.md',
+  'failback/links.yaml',
+  'failback/node.properties',
+  'grants.sh',
+  'links.yaml',
+  'node-1.properties',
+  'node-2.properties',
+]
+
+test('one script grants both directions, and every file with a link has a half of the bidirectional one', async t => {
+  const plan = await longestPlan(t)
+  const read = await written({ ...plan, request: { ...plan.request, nodes: [] } })
+  deepStrictEqual(await namesIn(plan), ONE_FOR_EACH_PURPOSE)
+  const topicsOf = async (name: string): Promise<string[]> => (await read(name)).match(/(?<=--topic )\w+|^exec/gm) ?? []
+  deepStrictEqual(await topicsOf('grants.sh'), ['forth', 'back', 'back', 'exec'])
+  deepStrictEqual(await topicsOf('uninstall.sh'), ['forth'])
+  deepStrictEqual(await topicsOf('failback/uninstall.sh'), ['back', 'back'])
+  for (const name of ['links.yaml', 'values.yaml']) match(await read(name), /"east:9092".*"BIDIRECTIONAL"/)
+  match(await read('failback/links.yaml'), /"west:9092".*"BIDIRECTIONAL"/)
 })
 
-test('the runbook names the script of the only direction that lacks grants', async t => {
+test('the runbook names grants.sh if either direction lacks grants', async t => {
   const plan = await longestPlan(t)
   const none = { source: [], destination: [] }
-  const runbookOf = async (more: object): Promise<string> => (await written({ ...plan, ...more }))('RUNBOOK.md')
-  const ofBack = await runbookOf({ grants: none })
-  strictEqual(cycleOf(ofBack)[0], 'sh failback/grants.sh')
-  doesNotMatch(ofBack, /plans again/)
-  strictEqual(cycleOf(await runbookOf({ failback: { ...plan.failback, grants: none } }))[0], 'sh grants.sh')
+  const [ofForth, ofBack] = [{ grants: none }, { failback: { ...plan.failback, grants: none } }]
+  const firstCommand = async (more: object): Promise<string | undefined> =>
+    cycleOf(await (await written({ ...plan, ...more }))('RUNBOOK.md'))[0]
+  strictEqual(await firstCommand(ofForth), 'sh grants.sh')
+  strictEqual(await firstCommand(ofBack), 'sh grants.sh')
+  strictEqual(await firstCommand({ ...ofForth, ...ofBack }), 'install')
+})
+
+test('a plan deletes the duplicate files in a directory of release 0.6.0', async t => {
+  const plan = await longestPlan(t)
+  const read = await written(plan)
+  const pathOf = (name: string): string => join(plan.request.directory, name)
+  for (const [copy, original] of Object.entries({
+    'node.properties': 'node-1.properties',
+    'grants-both-ways.sh': 'grants.sh',
+    'failback/grants.sh': 'grants.sh',
+    'failback/RUNBOOK.md': 'RUNBOOK.md',
+    'failback/source-links.yaml': 'failback/links.yaml',
+    'failback/destination-links.yaml': 'links.yaml',
+  }))
+    await writeFile(pathOf(copy), await read(original))
+  await appendFile(pathOf('.checksums'), `${'0'.repeat(64)}  node.properties\n`)
+  await written(plan)
+  deepStrictEqual(await namesIn(plan), ONE_FOR_EACH_PURPOSE)
 })
 
 test("a second plan recognizes the source's files, and spares an operator's node.properties", async t => {
@@ -113,7 +144,9 @@ test("a second plan recognizes the source's files, and spares an operator's node
 })
 
 test('a runbook without a way back says so below its title, and offers no command that needs one', async t => {
-  const runbook = await (await written({ ...(await longestPlan(t)), failback: undefined }))('RUNBOOK.md')
+  const read = await written({ ...(await longestPlan(t)), failback: undefined })
+  for (const name of ['links.yaml', 'values.yaml']) doesNotMatch(await read(name), /bidirectional/i)
+  const runbook = await read('RUNBOOK.md')
   match(runbook, /^# .*\n\n\*\*This standby has no failback and no switchover\.\*\*/)
   deepStrictEqual(cycleOf(runbook).slice(-3), ['lockstep apply', 'lockstep drill', 'lockstep failover'])
 })

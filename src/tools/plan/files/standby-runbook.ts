@@ -1,13 +1,10 @@
 /** The runbook of a plan for disaster recovery: the setup of both clusters, and the cycle of a standby. */
-import { join } from 'node:path'
-import { listed } from '../../../core/listed.ts'
 import { proposeSets } from '../consistency-sets.ts'
 import { FAILBACK_DIRECTORY, withBothGrants } from '../failback.ts'
-import type { Failback, Plan } from '../plan.ts'
+import type { Plan } from '../plan.ts'
 import { hasHadNodes } from '../scan/cluster-scan.ts'
-import { BOTH_GRANTS_FILE, BOTH_HALVES_FILE, HALF_FILES } from './earlier-files.ts'
-import { SIDES, sidesToGrant, type UninstallScript } from './grant-script.ts'
-import { nodeFileOf } from './node-files.ts'
+import { BOTH_HALVES_FILE } from './earlier-files.ts'
+import type { UninstallScript } from './grant-script.ts'
 import {
   accessStep,
   block,
@@ -51,7 +48,7 @@ export function standbyRunbook(
   return documentOf(
     [titleOf(plan), ...(back ? [] : [warning]), ...headOf(plan)],
     [
-      ...grantSteps(here),
+      ...grantStep({ ...here, plan: withBothGrants(plan) }, { hasBothDirections: back !== undefined }),
       ...brokerFileStep(here),
       startStep(here, { checks: false }),
       ...(back ? [sourceNodesStep(plan, back)] : []),
@@ -64,16 +61,6 @@ export function standbyRunbook(
       removalStep(sides),
     ],
   )
-}
-
-/** One script grants what both directions lack. The script of the way back alone does not plan again. */
-function grantSteps(here: Writing<Plan>): Step[] {
-  const { plan } = here
-  if (!plan.failback) return grantStep(here)
-  const [lacksOwn, lacksBack] = [plan, { ...plan, grants: plan.failback.grants }].map(of => sidesToGrant(of).length > 0)
-  const script = lacksBack ? (lacksOwn ? BOTH_GRANTS_FILE : join(FAILBACK_DIRECTORY, 'grants.sh')) : 'grants.sh'
-  const plansAgain = lacksOwn || (!lacksBack && SIDES.some(side => plan.grants[side].length > 0))
-  return grantStep({ ...here, plan: withBothGrants(plan) }, { script, plansAgain, hasBothDirections: true })
 }
 
 function sourceNodesStep(plan: Plan, back: Writing): Step {
@@ -98,12 +85,12 @@ function sourceNodesStep(plan: Plan, back: Writing): Step {
 function linkStep(here: Writing<Plan>): Step {
   const { plan, lockstep, file } = here
   const { failback } = plan
-  const links = file(failback ? join(FAILBACK_DIRECTORY, HALF_FILES.destination) : 'links.yaml')
+  const links = file('links.yaml')
   const parts = [
     proposeSets(plan).sets.length > 0 &&
       `With \`mirror.consistency.sets\` in \`${links}\`, Kafka Streams fails over exactly once. **First check that each set has every output topic of its applications,** because the set loses its cut when they write another topic of the link (docs/reference/exactly-once.md).`,
     failback &&
-      'The script applies both halves of a bidirectional link, and warns once that a half is missing. **Do not apply `links.yaml` or the `links` of `values.yaml`,** because that one-way link has no failback.',
+      'The script applies both halves of a bidirectional link, and warns once that a half is missing. If Helm has applied this half from `values.yaml`, apply only `failback/links.yaml`, with `failback/context.json`.',
     block(failback ? `sh ${file(BOTH_HALVES_FILE)}` : lockstep(`apply -f ${links}`)),
     followText(here),
     failback?.swapped.syncsAcls === false &&
@@ -192,32 +179,16 @@ function removalStep({ here, back }: Sides): Step {
   return { title: 'Remove Lockstep', parts, isUnnumbered: true }
 }
 
-/** Release 0.5.0 had a second runbook here. Its plan recognizes the files of the directory by these names. */
-export function failbackPointer(plan: Plan, { swapped }: Failback): string {
-  const { file } = writingOf(swapped, undefined)
-  const names = [...swapped.nodes.map((_, index) => nodeFileOf(swapped, index)), 'context.json']
-  return documentOf(
-    [
-      `${titleOf(plan)}, and back`,
-      `All steps are in \`${join(plan.request.directory, 'RUNBOOK.md')}\`. Run them in the directory in which you ran \`lockstep plan\`. They use ${listed(
-        names.map(name => `\`${file(name)}\``),
-        names.length,
-      )} for the nodes at the source.`,
-    ],
-    [],
-  )
-}
-
 export function bothHalvesScript(): string {
-  const applyAt = (context: string, half: string): string =>
-    `lockstep apply -f "$here/${FAILBACK_DIRECTORY}/${half}" --context "$here/${context}" "$@"`
+  const applyAt = (directory: string): string =>
+    `lockstep apply -f "${directory}/links.yaml" --context "${directory}/context.json" "$@"`
   return [
     '#!/bin/sh',
     '# Applies both halves of the link. You can repeat it, and pass it options of lockstep apply, such as --dry-run.',
     'set -e',
     'here=$(dirname "$0")',
-    applyAt('context.json', HALF_FILES.destination),
-    applyAt(`${FAILBACK_DIRECTORY}/context.json`, HALF_FILES.source),
+    applyAt('$here'),
+    applyAt(`$here/${FAILBACK_DIRECTORY}`),
     '',
   ].join('\n')
 }
