@@ -3,8 +3,8 @@
  * by `npm pack` and an install from git.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, posix } from 'node:path'
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { commitOfBuild } from '../src/node/version.ts'
 
@@ -25,27 +25,6 @@ function emit(): void {
   })
 }
 
-/** Earlier paths of the REST client and of the engine's types, which programs used before `dist/admin` existed. */
-const MOVED: Readonly<Record<string, string>> = {
-  'cli/event-stream': 'admin/event-stream',
-  'cli/pause': 'admin/pause',
-  'cli/resource-paths': 'admin/resource-paths',
-  'cli/rest-client': 'admin/rest-client',
-  'cli/rest-failure': 'admin/rest-failure',
-  'link/coordination/bounded': 'core/async/bounded-work',
-  'link/engine-api': 'link/api/engine-api',
-  'link/errors': 'link/api/errors',
-  'link/ports': 'link/ports/index',
-}
-
-function keepOldPaths(): void {
-  for (const [from, to] of Object.entries(MOVED)) {
-    mkdirSync(join(dist, dirname(from)), { recursive: true })
-    const text = `export * from './${posix.relative(dirname(from), to)}.js'\n`
-    for (const extension of ['.js', '.d.ts']) writeFileSync(join(dist, from + extension), text)
-  }
-}
-
 /** A package has no git folder that could tell its commit. */
 function noteCommit(): void {
   const commit = commitOfBuild()
@@ -58,4 +37,4 @@ function buildUi(): void {
   execFileSync(process.execPath, [script, '--out', join(dist, 'web')], { cwd: root, stdio: ['ignore', 2, 2] })
 }
 
-for (const step of [clear, emit, keepOldPaths, buildUi, noteCommit]) step()
+for (const step of [clear, emit, buildUi, noteCommit]) step()

@@ -1,4 +1,4 @@
-/** The event loop's lag keeps the meaning that it has with prom-client's default interval. */
+/** The event loop's lag keeps the meaning that it has with the library's default interval. */
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeMetrics } from './node-metrics.ts'

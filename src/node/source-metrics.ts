@@ -1,5 +1,5 @@
 /** How long source clusters take to answer, for /metrics; the node hands its observer to the source factory. */
-import { Histogram, Registry } from 'prom-client'
+import { Histogram, Registry } from '@prometheus-io/client'
 import type { ObservedRequest } from '../kafka/client/pool/observed-request.ts'
 import type { MetricsSource } from '../rest/ports.ts'
 

@@ -2,6 +2,8 @@
  * Every command block of README.md and docs/ that is not marked as not run, or as another suite's, in its order, on
  * nodes of this machine.
  */
+import { match } from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { documents } from '../../support/documents/command-blocks.ts'
@@ -14,12 +16,15 @@ import {
   withFolder,
 } from '../../support/documents/run-document.ts'
 import { freePorts } from '../../support/free-port.ts'
+import { LockstepNode } from '../../support/lockstep-process.ts'
 import { skipWithout } from '../../support/requirements.ts'
 
-async function tour(): Promise<void> {
+async function tour(own: LockstepNode): Promise<void> {
   const [west, westRest, east, eastRest] = await freePorts(4)
   await withFolder(async folder => {
+    await writeFile(join(folder, 'client.properties'), 'security.protocol=PLAINTEXT\n')
     const names = {
+      'kafka:9093': own.bootstrap,
       '/tmp/lockstep-tour': join(folder, 'tour'),
       '127.0.0.1:19192': `127.0.0.1:${west}`,
       '127.0.0.1:18190': `127.0.0.1:${westRest}`,
@@ -27,13 +32,18 @@ async function tour(): Promise<void> {
       '127.0.0.1:18290': `127.0.0.1:${eastRest}`,
     }
     await runBlocks('docs/quickstart.md', { folder, names, env: {} })
+    match(await readFile(join(folder, 'lockstep-plan/RUNBOOK.md'), 'utf8'), /in standalone mode/)
   })
 }
 
-test('the quickstart does what it says', { skip: skipWithout('kcat') }, async () => {
-  await tour().catch(error => {
+test('the quickstart does what it says', { skip: skipWithout('kcat') }, async t => {
+  // This node stands for the reader's own Kafka.
+  const own = await LockstepNode.start()
+  t.after(() => own.close())
+  await own.rest.call('POST', '/topics', { topic_name: 'orders', partitions_count: 2, replication_factor: 1 })
+  await tour(own).catch(error => {
     if (!(error instanceof NodeEnded)) throw error
-    return tour()
+    return tour(own)
   })
 })
 

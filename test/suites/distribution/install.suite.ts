@@ -1,8 +1,8 @@
-/** The usual npm commands, without any option, install a working `lockstep` on a machine with an older Node. */
+/** The usual npm commands, without any option, install a working `lockstep`. */
 
-import { equal, match } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { exec } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { after, test } from 'node:test'
@@ -11,7 +11,6 @@ import { repositoryRoot } from '../../support/cache.ts'
 import { startProcess } from '../../support/child-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
-import { olderNode } from '../../support/older-node.ts'
 
 const skip = !existsSync(join(repositoryRoot, '.git')) && 'installing from git needs a git checkout'
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'))
@@ -27,24 +26,24 @@ const userEnv: NodeJS.ProcessEnv = {
   npm_config_audit: 'false',
 }
 
-/** An empty project on a machine whose own Node has that major version. */
-async function machine(major: number) {
-  const cwd = join(folder, `node-${major}`)
+/** An empty project on a machine with its own folder for global packages. */
+function machine(name: string) {
+  const cwd = join(folder, name)
   mkdirSync(cwd)
   writeFileSync(join(cwd, 'package.json'), '{}')
-  const bins = [await olderNode(major), join(cwd, 'node_modules/.bin')]
-  const env = { ...userEnv, PATH: [...bins, userEnv['PATH']].join(delimiter) }
-  const sh = async (command: string) => (await promisify(exec)(command, { cwd, env })).stdout
-  match(await sh('node --version'), new RegExp(`^v${major}\\.`))
-  return { cwd, env, sh }
+  const prefix = join(cwd, 'global')
+  const bins = [join(cwd, 'node_modules/.bin'), join(prefix, 'bin')]
+  const env = { ...userEnv, npm_config_prefix: prefix, PATH: [...bins, userEnv['PATH']].join(delimiter) }
+  const sh = async (command: string) => (await promisify(exec)(command, { cwd, env, maxBuffer: 2 ** 26 })).stdout
+  return { cwd, prefix, env, sh }
 }
 
-async function mirrorsAndServesWebUi({ cwd, env, sh }: Awaited<ReturnType<typeof machine>>) {
+async function mirrorsAndServesWebUi({ cwd, env, sh }: ReturnType<typeof machine>) {
   match(await sh('lockstep demo --once'), /200.000 records/)
   const [kafka, rest] = await freePorts(2)
   const url = `http://127.0.0.1:${rest}`
   const args = ['server', '--set', `listeners=PLAINTEXT://127.0.0.1:${kafka}`, '--set', `rest.listeners=${url}`]
-  const node = await startProcess(join(cwd, 'node_modules/.bin/lockstep'), args, { cwd, env })
+  const node = await startProcess((await sh('command -v lockstep')).trim(), args, { cwd, env })
   try {
     await eventually(async () => equal((await fetch(`${url}/readyz`)).status, 200, node.output()))
     const script = /src="\.\/(assets\/[^"]+\.js)"/.exec(await (await fetch(url)).text())?.[1]
@@ -55,15 +54,33 @@ async function mirrorsAndServesWebUi({ cwd, env, sh }: Awaited<ReturnType<typeof
   match(node.output(), /"msg":"stopped"/)
 }
 
-test('npm pack in a fresh clone, then npm install, on Node 24', { skip }, async () => {
-  const user = await machine(24)
-  await user.sh(`git clone --quiet '${repositoryRoot}' ../clone && cd ../clone && npm pack`)
-  await user.sh('npm install ../clone/lockstep-*.tgz && rm -rf ../clone')
+const GIT_URL = `'git+file://${repositoryRoot}'`
+
+test("the README's global install, in a fresh clone", { skip }, async () => {
+  const user = machine('from-clone')
+  const [install] = /^npm install --global .*/m.exec(readFileSync(join(repositoryRoot, 'README.md'), 'utf8')) ?? []
+  ok(install)
+  await user.sh(`git clone --quiet '${repositoryRoot}' clone && cd clone && ${install}`)
+  await user.sh('rm -rf clone')
   await mirrorsAndServesWebUi(user)
 })
 
-test('npm install from git, on Node 20', { skip }, async () => {
-  const user = await machine(20)
-  await user.sh(`npm install 'git+file://${repositoryRoot}'`)
+test('npm install from git', { skip }, async () => {
+  const user = machine('from-git')
+  await user.sh(`npm install ${GIT_URL}`)
+  await mirrorsAndServesWebUi(user)
+})
+
+// npm links a global package from git to its temporary clone, which it then deletes.
+test('a global install from git leaves no broken link, and names a command that works', { skip }, async () => {
+  const user = machine('global-from-git')
+  let remedy = ''
+  await rejects(user.sh(`npm install --global ${GIT_URL}`), ({ stderr }: { stderr: string }) => {
+    remedy = /Pack the URL first: (.*)/.exec(stderr)?.[1] ?? ''
+    return remedy !== ''
+  })
+  const modules = join(user.prefix, 'lib/node_modules')
+  deepEqual(existsSync(modules) ? readdirSync(modules) : [], [])
+  await user.sh(remedy.replace('URL', GIT_URL))
   await mirrorsAndServesWebUi(user)
 })

@@ -53,7 +53,6 @@ test('the package holds the emitted product, its licence and its documents, and 
     'dist',
     'docs',
     'package.json',
-    'scripts',
   ])
   const files = readdirSync(join(unpacked, 'dist'), { recursive: true, encoding: 'utf8' })
   ok(files.includes(join('bin', 'lockstep.js')))
@@ -79,16 +78,15 @@ test('its binary tells its version with the commit, and the same commands as the
   equal((await lockstep(['--help'])).stdout, ofSources('--help'))
 })
 
-test('an older Node that cannot download Node 26 reports the cause and the remedy', async () => {
+test('an older Node reports the cause and the remedy', async () => {
   const older = "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '26.9.0' } })"
   const { status, stderr } = await runTool(
     process.execPath,
     ['--import', `data:text/javascript,${encodeURIComponent(older)}`, join(unpacked, 'dist/bin/lockstep.js'), 'top'],
-    { env: { ...env, PATH: folder } },
+    { env },
   )
   equal(status, 1)
-  match(stderr, /^Error: lockstep needs Node 26\.10 or newer, this is 26\.9\.0, .*cannot run npm.*Install Node 26/m)
-  ok(!readdirSync(unpacked).includes('.cache'), 'a failed download leaves nothing in the package')
+  match(stderr, /^Error: Lockstep needs Node 26\.\d+ or newer, but this is Node 26\.9\.0\. Upgrade Node\.\n$/)
 })
 
 /** A node of the package; resolves when it is ready. */

@@ -40,7 +40,7 @@ test('automation', { skip: skipWithout('java'), concurrency: 2 }, async t => {
   await Promise.all([
     t.test('apply and export manage a link on a standalone node', () => applyLifecycle(sites, sites.standalone)),
     t.test('apply and export manage a link in joined mode', () => applyLifecycle(sites, sites.joined)),
-    t.test('a program compiles against the admin client and runs on Node 20', { skip: skipFromCheckout }, () =>
+    t.test('a program compiles against the admin client and runs', { skip: skipFromCheckout }, () =>
       adminClientProgram(sites),
     ),
   ])

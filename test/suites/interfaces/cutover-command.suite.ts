@@ -7,7 +7,6 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
 import type { CutoverData } from '../../../src/rest/schemas/cutover.ts'
 import { repositoryRoot } from '../../support/cache.ts'
 import { runTool } from '../../support/child-process.ts'
@@ -15,9 +14,11 @@ import { eventually } from '../../support/eventually.ts'
 import { OPEN_AUTHORIZER, startUiFixture, type UiFixture } from '../../support/ui/ui-fixture.ts'
 
 const BINARY = join(repositoryRoot, 'src/bin/lockstep.ts')
-/** What the package's binary does on an older Node. */
-const LAUNCHER = `import('${pathToFileURL(join(repositoryRoot, 'scripts/bootstrap/runtime.mjs'))}').then(
-  ({ runOn }) => runOn(process.execPath, process.argv.slice(1)))`
+/** A parent that forwards signals to the command, as npx does. */
+const LAUNCHER = `const child = child_process.spawn(process.execPath, process.argv.slice(1), { stdio: 'inherit' })
+  process.on('SIGINT', () => {})
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal))
+  child.on('exit', (code, signal) => process.exit(code ?? 128 + os.constants.signals[signal]))`
 const STALLING = 'cutover --link west --block-writes --source-allows-everyone true --quiet-period 100s'
 let fixture: UiFixture
 

@@ -64,4 +64,4 @@ const cutover = await admin.waitForCutover(await admin.startCutover(link, { quie
 deepEqual(cutover.topics, [{ mirror_topic_name: `${topic}-cutover`, end_offsets: [3] }])
 deepEqual(await admin.listCutoverGroups(link), [])
 await admin.deleteLink(link)
-process.stdout.write(`promoted on ${process.version}`)
+process.stdout.write('promoted')

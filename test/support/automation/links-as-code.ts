@@ -7,7 +7,6 @@ import { parse, stringify } from 'yaml'
 import type { MirrorDataList } from '../../../src/rest/schemas/mirrors.ts'
 import { repositoryRoot } from '../cache.ts'
 import { eventually } from '../eventually.ts'
-import { olderNode } from '../older-node.ts'
 import { appendAt, createTopics, type Destination, OPERATOR, type Sites, saslProperties } from './sites.ts'
 
 export async function applyLifecycle({ installed, credentials, source }: Sites, site: Destination): Promise<void> {
@@ -75,7 +74,7 @@ export async function applyLifecycle({ installed, credentials, source }: Sites, 
   await appendAt(site, [a, b], 3)
 }
 
-/** Compiles a program against the package's declarations, and runs it on Node 20 at each destination. */
+/** Compiles a program against the package's declarations, and runs it at each destination. */
 export async function adminClientProgram({ installed, source, standalone, joined }: Sites): Promise<void> {
   const cwd = await mkdtemp(join(installed.project, 'admin-'))
   const run = async (command: string, ...args: string[]): Promise<string> => {
@@ -84,9 +83,7 @@ export async function adminClientProgram({ installed, source, standalone, joined
     return stdout
   }
   const program = await readFile(join(import.meta.dirname, 'admin-program.ts'), 'utf8')
-  const deepImports = `export { RestClient } from 'lockstep/dist/cli/rest-client.js'
-    export { parseJaas } from 'lockstep/dist/core/jaas.js'`
-  await writeFile(join(cwd, 'main.mts'), program.replace('../../../src/admin/index.ts', 'lockstep') + deepImports)
+  await writeFile(join(cwd, 'main.mts'), program.replace('../../../src/admin/index.ts', 'lockstep'))
   const modules = join(repositoryRoot, 'node_modules')
   const compilerOptions = {
     strict: true,
@@ -98,11 +95,10 @@ export async function adminClientProgram({ installed, source, standalone, joined
   await writeFile(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
   await run(process.execPath, join(modules, 'typescript/bin/tsc'))
 
-  const node = join(await olderNode(20), 'node')
   await createTopics(source, ['admin-orders', 'admin-orders-cutover'])
   for (const site of [standalone, joined])
     match(
-      await run(node, 'main.mjs', site.node.rest.origin, source.bootstrap, 'admin', 'admin-orders'),
-      /^promoted on v20\./,
+      await run(process.execPath, 'main.mjs', site.node.rest.origin, source.bootstrap, 'admin', 'admin-orders'),
+      /^promoted$/,
     )
 }
