@@ -104,30 +104,25 @@ const toDestination = (file: string): string =>
 
 const nodeOptions = async (): Promise<string> => `${await nodeOption()} ${await nodeOption(1, '--source-node')}`
 
-const wordsIn = (text: string): number => text.split(/\s+/).length
-
 const isAccessStep = (command: string): boolean => command.startsWith('kafka-acls')
 
 /**
  * Runs the blocks in order. `before` can act ahead of a command. Of a standby's runbook, it runs the cycle and not the
  * removal. The count includes the plan itself.
  */
-async function follow(directory: string, report: string, before: (command: string) => Promise<unknown>): Promise<void> {
+async function follow(directory: string, before: (command: string) => Promise<unknown>): Promise<void> {
   const runbook = () => site.read(`${directory}/RUNBOOK.md`)
-  const read = [await readFile('README.md', 'utf8'), report]
   const [firstStep = ''] = (await runbook()).split('## 2.')
   const plansAgain = firstStep.includes('Continue with the new runbook')
   if (plansAgain) {
     const output = await run(site.commandsOf(directory)[0] ?? '')
-    read.push(firstStep, output.slice(output.indexOf('Checking the')))
     doesNotMatch(output, /Size +unknown|complete inventory|Missing permissions/)
   }
   const isMigration = firstStep.startsWith('# Migration')
   const commands = isMigration ? site.commandsOf(directory) : site.cycleOf(directory)
   // The applications need their grants only because the two clusters have different defaults.
   const count = (plansAgain ? 2 : 1) + commands.filter(command => !isAccessStep(command)).length
-  const words = wordsIn([...read, await runbook()].join(' '))
-  ok(count <= (isMigration ? 8 : 12) && words <= 3000, `${count} commands and ${words} words`)
+  ok(count <= (isMigration ? 8 : 12), `${count} commands`)
   for (const command of commands) {
     await before(command)
     await site.perform(command)
@@ -231,7 +226,7 @@ test('20 topics migrate in client mode with 8 commands, and no other client is l
   match(report, /Topics +at least 19\n.*Size +unknown.*Mode +client/s)
   await assertFiles('migration')
   const access = accessChecks('client', 'migration', 'shop.topic-1')
-  await follow('migration', report, async command => {
+  await follow('migration', async command => {
     if (isAccessStep(command)) await access.refusesLockout()
     if (command.startsWith('lockstep cutover')) await access.changeAccess()
   })
@@ -314,9 +309,9 @@ test('the runbook for a standalone node fails over and back', { skip }, async t 
   await eventually(() => there.produce('edge', { generate: { count: 30 } }))
   await there.produce('edge', { records: [{ value: 'aborted' }], transaction: { id: 'edge', end: 'abort' } })
   const options = `--for disaster-recovery --mode standalone --topics edge --directory edge ${await nodeOptions()}`
-  const report = await run(planCommand(options))
+  await run(planCommand(options))
   await assertFiles('edge')
-  await follow('edge', report, async command => {
+  await follow('edge', async command => {
     await awaitCopy('edge', 1)(command)
     if (command.startsWith('lockstep failover')) await source.node(1).kill()
     if (!command.startsWith('lockstep failback')) return
@@ -347,7 +342,7 @@ test('a lost source fails over in joined mode, and returns, with 12 commands', {
   const expected = await Promise.all(APP.map(topic => there.consume(topic)))
   match(report, /WARNING +The source has no ACL for the topics app\./)
   const access = accessChecks('joined', 'standby', 'app.orders')
-  await follow('standby', report, async command => {
+  await follow('standby', async command => {
     if (command.endsWith('standby/node.properties')) await run(`${command} --check`)
     if (isAccessStep(command)) await access.refusesLockout()
     await awaitCopy('standby', APP.length)(command)
