@@ -1,5 +1,5 @@
 /**
- * A node with 1 000 partitions (10 000 in `npm run soak`) after kill -9, a clean stop, and both again: every partition
+ * A node with 1 000 partitions (`LOCKSTEP_PARTITIONS`) after kill -9, a clean stop, and both again: every partition
  * answers and holds what was acknowledged.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'

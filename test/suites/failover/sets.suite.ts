@@ -1,5 +1,8 @@
-/** Counts the source requests and durable writes of each mirror action on 120 topics. None may cost one per topic. */
-import { ok, strictEqual } from 'node:assert/strict'
+/**
+ * Counts the source requests and durable writes of each mirror action on 120 topics. None may cost one per topic. A
+ * last failover of these topics is interrupted by a kill of the node.
+ */
+import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { eventually } from '../../support/eventually.ts'
 import { freePorts } from '../../support/free-port.ts'
@@ -16,7 +19,7 @@ const filters = [{ name: 'many-', patternType: 'PREFIXED', filterType: 'INCLUDE'
 const opened = new Opened()
 /** By API key. Status polls name none of the topics, and the fetchers use topic ids. */
 const requests = new Map<string, number>()
-let fixture: Readonly<Record<'east' | 'west', Peer>>
+let fixture: Readonly<Record<'east' | 'west', Peer & { readonly bootstrap: string }>>
 
 /** Links reach the node through a proxy, which counts the requests that name the test's topics or groups. */
 async function startCounted(): Promise<{ node: LockstepNode; bootstrap: string; clusterId: string }> {
@@ -50,8 +53,8 @@ before(async () => {
     'consumer.offset.group.filters': JSON.stringify({ groupFilters: filters }),
   }
   fixture = {
-    west: { node: west.node, link: await MirrorLink.createSide(west.node, 'twin', { ...east, configs }) },
-    east: { node: east.node, link: await MirrorLink.createSide(east.node, 'twin', { ...west, configs }) },
+    west: { ...west, link: await MirrorLink.createSide(west.node, 'twin', { ...east, configs }) },
+    east: { ...east, link: await MirrorLink.createSide(east.node, 'twin', { ...west, configs }) },
   }
   const client = await opened.add(ManyPartitions.connect(east.bootstrap, plan))
   await client.create()
@@ -104,3 +107,35 @@ for (const [action, side, status] of [
     if (action !== 'reverse-and-start-mirror') return await run()
     await assertShared(t, fixture.west, () => run().then(() => reached(fixture.west, 'ACTIVE')))
   })
+
+test('a failover without the source completes after a kill of the node, and every topic continues at its end', async () => {
+  const { east, west } = fixture
+  const connect = ({ bootstrap }: typeof east): Promise<ManyPartitions> =>
+    opened.add(ManyPartitions.connect(bootstrap, plan))
+  await eventually(() => east.link.must('truncate-and-restore', everything))
+  await reached(east, 'ACTIVE')
+  const primary = await connect(west)
+  await primary.produce(2)
+  const ends = await primary.ends()
+  const standby = await connect(east)
+  await eventually(async () => deepStrictEqual(await standby.ends(), ends))
+  await west.node.kill()
+
+  const interrupted = east.link.tryAlter('failover', everything).catch(() => [])
+  const isAccepted = async (): Promise<void> => {
+    const { mirror_status: status } = await east.link.describe(`${plan.prefix}-0`)
+    ok(status === 'PENDING_STOPPED' || status === 'STOPPED', status)
+  }
+  await eventually(isAccepted, { intervalMs: 5 })
+  await east.node.kill()
+  await interrupted
+  await east.node.start()
+  await eventually(async () => strictEqual((await east.link.describe(`${plan.prefix}-0`)).mirror_status, 'STOPPED'))
+  // The node finishes what it has accepted. The second request is for the topics that the first had not reached.
+  await east.link.tryAlter('failover', everything)
+  await reached(east, 'STOPPED')
+
+  const client = await connect(east)
+  await client.produce(3)
+  deepStrictEqual(await client.ends(), new Map([...ends].map(([partition, end]) => [partition, end + 3n])))
+})

@@ -1,5 +1,5 @@
 /**
- * 200 mirror partitions (2 000 in `npm run soak`) led by one node in an Apache Kafka cluster: created together, written
+ * 200 mirror partitions (`LOCKSTEP_JOINED_PARTITIONS`) led by one node in an Apache Kafka cluster: created together, written
  * to, through kill -9 and a clean stop; no leader epoch changes but by the stop.
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict'

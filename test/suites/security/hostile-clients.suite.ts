@@ -26,7 +26,6 @@ const RESPONSE_BYTES_MAX = 32 * MIB
 const REQUESTS_BYTES_MAX = 32 * MIB
 const BATCHES = 400
 const BATCH_BYTES = 64 * 1024
-/** `npm run soak` opens more. */
 const CONNECTIONS = Number(process.env['LOCKSTEP_CONNECTIONS'] ?? 500)
 
 const opened = new Opened()

@@ -24,7 +24,7 @@ import { requestFrame, responseOf } from '../../support/raw-request.ts'
 const opened = new Opened()
 after(() => opened.close())
 
-/** Connections that a node takes in the tests of its limits; `npm run soak` sets another number. */
+/** Connections that a node takes in the tests of its limits. */
 const CONNECTIONS = Number(process.env['LOCKSTEP_CONNECTIONS'] ?? 50)
 const DAY_MS = 86_400_000
 

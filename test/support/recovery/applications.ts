@@ -64,7 +64,7 @@ export async function startInput(bootstrap: string, file: string) {
   return { rows, close }
 }
 
-export async function valuesOf(side: TopicSide, topic: string): Promise<string[]> {
+async function valuesOf(side: TopicSide, topic: string): Promise<string[]> {
   const read = await side.consume(topic, { isolation: 'read_committed', content: true })
   return Object.values(read).flatMap(({ records }) => records.map(row => String(row[7])))
 }

@@ -20,12 +20,12 @@ import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
 import { writeProperties } from '../properties-file.ts'
-import { securedProperties } from '../rehearsal/rehearsal-fixture.ts'
 import { TopicSide } from '../scenarios/topic-side.ts'
 import { Credentials } from '../security/credentials.ts'
 import { authOf, SUPER_USERS, securityOf } from '../security/plain-cluster.ts'
 import { writeSecretKey } from '../security/secret-key-file.ts'
 import { type Names, runCommands, withNames } from './runbook-commands.ts'
+import { securedProperties } from './site-security.ts'
 
 export const LINK_PASSWORD = 'link-s3cret'
 /** The import names the link after MirrorMaker's alias of the source. */

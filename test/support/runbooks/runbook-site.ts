@@ -15,11 +15,12 @@ import { KafkaCluster, shortSession } from '../kafka/cluster.ts'
 import { startJoinedNode } from '../kafka/joined-node.ts'
 import { LockstepNode } from '../lockstep-process.ts'
 import type { Opened } from '../opened.ts'
-import { type Acl, securedProperties } from '../rehearsal/rehearsal-fixture.ts'
 import { RestClient } from '../rest-client.ts'
+import type { Acl } from '../security/acls-in-force.ts'
 import type { Credentials } from '../security/credentials.ts'
 import { Application } from './application.ts'
 import { type Names, runCommands, withNames } from './runbook-commands.ts'
+import { securedProperties } from './site-security.ts'
 
 export interface SiteOptions {
   /** `allow.everyone.if.no.acl.found`. The open source is Apache Kafka, and the closed one a Lockstep node. */

@@ -1,5 +1,5 @@
 // Producers that write to a source without pause, chosen by a seed: the load under which nodes are killed; used by
-// suites and the soak.
+// the suites.
 import type { Random } from '../../../src/core/async/random.ts'
 import { integerBelow, pick } from './chance.ts'
 import type { ProduceArgs, TopicSide } from './topic-side.ts'
