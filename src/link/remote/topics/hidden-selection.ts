@@ -4,7 +4,7 @@ import { mapAll } from '../../../core/async/bounded-work.ts'
 import type { NamePattern } from '../../../core/filter-edits.ts'
 import { aclPatternTypes, aclResourceTypes } from '../../ports/acl-names.ts'
 import { type AclBinding, type SourceCluster, SourceError } from '../../ports/index.ts'
-import { isPrefix, nameProbes, patternText, remedyFor, widestHidden } from '../name-probes.ts'
+import { isPrefix, nameProbes, patternText, remedyFor, widestHidden } from './name-probes.ts'
 import { filterConditions, isBlocker, mayBeMirrored } from './topic-conditions.ts'
 import type { LinkFacts } from './topic-facts.ts'
 

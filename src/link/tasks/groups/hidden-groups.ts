@@ -1,6 +1,6 @@
 /** Finds the parts of a link's group selection that the source does not list, so that the link syncs none of their offsets. */
 import { groupFiltersOf, isSelectedFor } from '../../config/name-filters.ts'
-import { nameProbes, patternText, remedyFor, widestHidden } from '../../remote/name-probes.ts'
+import { nameProbes, patternText, remedyFor, widestHidden } from '../../remote/topics/name-probes.ts'
 import type { SelectingLink } from './unselected-groups.ts'
 
 /** Sentences with the cause and the grant, for each hidden name or prefix. Rejects with SourceError. */

@@ -2,13 +2,13 @@
  * Turns filters into names that a link can request, to learn what it may not describe. Kafka omits such topics and groups
  * from a listing without an error, but refuses a request that names one, whether or not it exists.
  */
-import type { NamePattern } from '../../core/filter-edits.ts'
-import { type Grant, grantOptions } from '../../core/grant-options.ts'
-import { validProbeName } from '../../core/probe-names.ts'
-import { shellWord } from '../../core/shell-words.ts'
-import type { NameFilter } from '../config/name-filters.ts'
-import { regexSamples } from '../config/regex-samples.ts'
-import type { AclBinding } from '../ports/index.ts'
+import type { NamePattern } from '../../../core/filter-edits.ts'
+import { type Grant, grantOptions } from '../../../core/grant-options.ts'
+import { validProbeName } from '../../../core/probe-names.ts'
+import { shellWord } from '../../../core/shell-words.ts'
+import type { NameFilter } from '../../config/name-filters.ts'
+import { regexSamples } from '../../config/regex-samples.ts'
+import type { AclBinding } from '../../ports/index.ts'
 
 type Filter = Pick<NameFilter, 'name' | 'patternType'>
 
