@@ -303,6 +303,19 @@ for (const [action, isOneWay] of [
     await pair.act(west, action, { ...ALL, accept: ['ACCESS_LOST'] })
   })
 
+for (const action of [REVERSE, 'promote'] as const)
+  test(`${action} refuses to move a topic that needs no ACL to a cluster that admits no client`, async t => {
+    const pair = await linked(t, { isOneWay: action === 'promote' })
+    const { east, west } = pair
+    east.cluster.deniesWithoutAcl = false
+    deleteAcls(east, ...GRANTS)
+    await pair.sync()
+    const row = await responded(pair, runAction(west, action, { ...ALL, accept: ['ACCESS_LOST'] }))
+    match(row?.errorMessage ?? '', /without an ACL, and this cluster would deny them access.*--accept LOCKOUT/)
+    if (action === 'promote') await configure(west, 'cutover.allow.lockout', 'true')
+    await pair.act(west, action, { ...ALL, accept: action === 'promote' ? [] : ['LOCKOUT'] })
+  })
+
 test('a cutover refuses to lock out a user of a link that syncs ACLs, and a failover does not', async t => {
   const pair = await linked(t, { isOneWay: true })
   createAcls(pair.east, 'ALLOW bob WRITE TRANSACTIONAL_ID *')

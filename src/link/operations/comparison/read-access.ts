@@ -46,6 +46,8 @@ export interface AccessOptions extends Pick<CutoverSettings, 'sourceAllowsEveryo
 
 export interface AccessFindings {
   readonly acls: Finding[]
+  /** True if clients that need no ACL at the source would certainly be denied access here. */
+  readonly hasLockout: () => boolean
   /** SCRAM users and client quotas. */
   readonly users: Finding[]
   /** The readiness report omits these, because revoking access at the source is a normal step of a migration. */
@@ -141,6 +143,10 @@ export async function accessFindings(
       ...unknown('WARNING', 'groups', groups),
       ...unknown('INFO', 'transactional ids', writers),
     ],
+    hasLockout: () =>
+      compareAccess({ ...comparison, lockout: 'FAILED' }).some(
+        one => one.code === 'LOCKOUT' && one.status === 'FAILED',
+      ),
     users: compareUnmoved(ofUsers),
     revokedUsers: revokedUsers(ofUsers),
     revoked,

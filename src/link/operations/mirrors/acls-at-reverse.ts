@@ -12,6 +12,9 @@ type Context = Pick<OperationContext, 'desired' | 'destination' | 'runtime' | 'c
 const SYNC_MS = 5000
 const COMPARISON_MS = 15_000
 const NOT_COMPARED = 'The ACLs of the two clusters could not be compared in time. Try again.'
+const LOCKOUT =
+  'Clients use a topic or a group at the source without an ACL, and this cluster would deny them access. ' +
+  'lockstep drill prints the commands that grant it.'
 
 interface AclRequest extends Acceptance {
   readonly topics: readonly string[]
@@ -30,14 +33,18 @@ export async function aclBlocker(context: Context, linkId: Uuid, request: AclReq
   // Revoking access at the source is a normal step of a migration.
   const isSwitch = request.reverses || runtime.sides().isFormerPrimary
   const checksRevoked = isSwitch && !accepts(request, 'ACCESS_REVOKED')
-  const checksLost = mirrors.some(hasRemotePrimary) && !accepts(request, 'ACCESS_LOST')
+  const movesClients = mirrors.some(hasRemotePrimary)
+  const checksLost = movesClients && !accepts(request, 'ACCESS_LOST')
+  const checksLockout = movesClients && !accepts(request, 'LOCKOUT') && !runtime.configs.must('cutover.allow.lockout')
   const compare = async (): Promise<Warning | undefined> => {
-    if (!checksRevoked && !checksLost) return undefined
+    if (!checksRevoked && !checksLost && !checksLockout) return undefined
     const found = await withDeadline(clock, COMPARISON_MS, signal =>
       accessFindings(context, linkId, mirrors, { signal, lockout: 'WARNING' }),
     ).catch(() => undefined)
-    if (!found) return { code: checksRevoked ? 'ACCESS_REVOKED' : 'ACCESS_LOST', message: NOT_COMPARED }
-    return (checksRevoked ? revocationIn(found) : undefined) ?? (checksLost ? lockoutIn(found) : undefined)
+    if (!found && checksRevoked) return { code: 'ACCESS_REVOKED', message: NOT_COMPARED }
+    if (!found) return checksLost ? { code: 'ACCESS_LOST', message: NOT_COMPARED } : undefined
+    const blocker = (checksRevoked ? revocationIn(found) : undefined) ?? (checksLost ? lossIn(found) : undefined)
+    return blocker ?? (checksLockout && found.hasLockout() ? { code: 'LOCKOUT', message: LOCKOUT } : undefined)
   }
   const task = runtime.task('AclSync')
   if (!task?.isConfigured || request.validateOnly) return await compare()
@@ -56,7 +63,7 @@ function revocationIn({ revoked, uncompared }: AccessFindings): Warning | undefi
   return revoked.some(({ code }) => code === 'ACCESS_REVOKED') ? { code: 'ACCESS_REVOKED', message } : undefined
 }
 
-function lockoutIn({ acls }: AccessFindings): Warning | undefined {
+function lossIn({ acls }: AccessFindings): Warning | undefined {
   const [first, second] = acls.filter(locksOut)
   const others = second ? ' lockstep drill lists the other losses.' : ''
   return first && { code: 'ACCESS_LOST', message: first.message + others }
