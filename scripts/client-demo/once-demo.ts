@@ -2,11 +2,13 @@
  * Mirrors a transactional, a compacted and an old topic into Apache Kafka through its client port, promotes them, and
  * compares their records and searches by time.
  */
+
+import { grouped } from '../../src/core/counted.ts'
+import { durationText } from '../../src/core/duration-text.ts'
 import { DemoError } from '../../src/tools/demo/demo-error.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/tools/demo/demo-stage.ts'
 import { caughtUp, interrupted, stopMirror } from '../../src/tools/demo/mirror-steps.ts'
 import type { NodeProcess } from '../../src/tools/demo/node-process.ts'
-import { countText, secondsText } from '../../src/tools/demo/number-text.ts'
 import { assertHoldsExactly, readCommitted } from '../../test/support/client-mode/committed-records.ts'
 import {
   HISTORY_START,
@@ -49,8 +51,8 @@ export async function playClientOnce(stage: DemoStage): Promise<string> {
     const ends = [unexpectedEnd(deployment.node), interrupted(stage.signal)]
     const { records, offsets } = await Promise.race([migrate(stage, deployment), ...ends])
     return (
-      `${countText(records)} committed records in ${countText(offsets)} offsets, ` +
-      `${secondsText(stage.clock.monotonicMs() - startedMs)} s in total: every record is at its source offset`
+      `${grouped(records)} committed records in ${grouped(offsets)} offsets, ` +
+      `${durationText(stage.clock.monotonicMs() - startedMs)} in total: every record is at its source offset`
     )
   } finally {
     await opened.close()
@@ -89,7 +91,7 @@ async function migrate(stage: DemoStage, deployment: Deployment): Promise<{ reco
   say(`a Lockstep node without a disk is a client of the destination cluster (${destination.bootstrap})`)
   await source.createTopic(OLD)
   const [times] = await Promise.all([writeHistory(source, OLD), writeTransactional(source), writeCompacted(source)])
-  say(`${OLD} starts at offset ${countText(HISTORY_START)}, and holds six days of records in several segments`)
+  say(`${OLD} starts at offset ${grouped(HISTORY_START)}, and holds six days of records in several segments`)
   say(`${TRANSACTIONAL} has aborted transactions and starts at offset ${START_OFFSET}; ${COMPACTED} is compacted`)
   for (const topic of TOPICS) await node.admin.createMirror(LINK, topic)
   for (const topic of TOPICS) {

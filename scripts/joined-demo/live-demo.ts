@@ -4,9 +4,10 @@
  */
 
 import { sleep } from '../../src/core/async/clock.ts'
+import { byteText } from '../../src/core/byte-text.ts'
+import { grouped } from '../../src/core/counted.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/tools/demo/demo-stage.ts'
 import { nodeLine } from '../../src/tools/demo/live-demo.ts'
-import { countText, megabytesText } from '../../src/tools/demo/number-text.ts'
 import { OrderProducer } from '../../src/tools/demo/order-producer.ts'
 import { invitation, readyCommands } from '../../src/tools/demo/ready-commands.ts'
 import { MirrorWatch } from '../../src/tools/demo/watch-mirror.ts'
@@ -62,7 +63,7 @@ async function play(stage: DemoStage, set: JoinedSet): Promise<void> {
     ...set.mirror,
     footer: () => [
       replicas,
-      `${note()}: ${countText(producer.records)} orders, ${megabytesText(producer.bytes)} MB, all codecs in turn.`,
+      `${note()}: ${grouped(producer.records)} orders, ${byteText(producer.bytes)}, all codecs in turn.`,
     ],
   })
   const polling = async () => {
@@ -87,7 +88,7 @@ async function replicasText({ clock }: DemoStage, { cluster, mirror }: JoinedSet
   const places = await placesOf(cluster.brokers[0]?.address ?? '', topic, clock)
   const size = { topic, partitions: places.length, clock }
   const texts = await Promise.all(
-    cluster.brokers.map(async ({ id, address }) => `broker ${id} has ${countText(await recordsAt(address, size))}`),
+    cluster.brokers.map(async ({ id, address }) => `broker ${id} has ${grouped(await recordsAt(address, size))}`),
   )
   const inSync = new Set(places.map(({ isr }) => [...isr].sort((a, b) => a - b).join(', ')))
   const leaders = new Set(places.map(({ leaderId }) => leaderId))

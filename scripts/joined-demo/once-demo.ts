@@ -3,12 +3,14 @@
  * compared on disk. Called by scripts/kafka-demo for --once.
  */
 import { join } from 'node:path'
+import { byteText } from '../../src/core/byte-text.ts'
+import { grouped } from '../../src/core/counted.ts'
+import { durationText } from '../../src/core/duration-text.ts'
 import { buildBatch } from '../../src/kafka/protocol/batches/build-batch.ts'
 import { type BatchFacts, factsOnDisk, firstDifference } from '../../src/tools/demo/compare-logs.ts'
 import { DemoError } from '../../src/tools/demo/demo-error.ts'
 import { type DemoStage, unexpectedEnd } from '../../src/tools/demo/demo-stage.ts'
 import { appendOne, caughtUp, interrupted, stopMirror } from '../../src/tools/demo/mirror-steps.ts'
-import { countText, megabytesText, secondsText } from '../../src/tools/demo/number-text.ts'
 import { OrderProducer } from '../../src/tools/demo/order-producer.ts'
 import { TopicClient } from '../../src/tools/demo/topic-client.ts'
 import { eventually } from '../../test/support/eventually.ts'
@@ -35,7 +37,7 @@ export async function playJoinedOnce(stage: DemoStage, records: number): Promise
     say(`a Lockstep node has joined an Apache Kafka ${VERSION} cluster, data in ${stage.folder}`)
     const play = async () => {
       const { endOffsets, mirroringMs } = await mirrorOrders(stage, set, records)
-      say(`${countText(records)} records written to the source and mirrored to the cluster; promoting`)
+      say(`${grouped(records)} records written to the source and mirrored to the cluster; promoting`)
       await stopMirror(stage, set.mirror, 'promote')
       say(`promoted with records that are ${AGE_DAYS} days old; the cluster keeps 1 day by default, the source all`)
       await awaitRetention(stage, set)
@@ -44,8 +46,8 @@ export async function playJoinedOnce(stage: DemoStage, records: number): Promise
       for (const [partition, expectedOffset] of endOffsets.entries())
         await eventually(() => appendToLeader(stage, set, { partition, expectedOffset }), LONG_WAIT)
       return (
-        `${countText(records)} records, ${countText(batches)} batches, ${countText(bytes)} bytes mirrored at ` +
-        `${megabytesText((bytes * 1000) / mirroringMs)} MB/s, ${secondsText(clock.monotonicMs() - startedMs)} s ` +
+        `${grouped(records)} records, ${grouped(batches)} batches, ${grouped(bytes)} bytes mirrored at ` +
+        `${byteText((bytes * 1000) / mirroringMs)}/s, ${durationText(clock.monotonicMs() - startedMs)} ` +
         'in total: source and both Kafka brokers are equal'
       )
     }

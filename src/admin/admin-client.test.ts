@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { OLDEST_RELEASE, VERSION_HEADER } from '../core/oldest-release.ts'
 import { AdminClient } from './index.ts'
 
 const json =
-  (body: object, status = 200): RequestListener =>
+  (body: object, status = 200, version: string | null = '1.2.3'): RequestListener =>
   (_request, response) =>
-    response.writeHead(status).end(JSON.stringify(body))
+    response.writeHead(status, version === null ? {} : { [VERSION_HEADER]: version }).end(JSON.stringify(body))
 const cluster = json({ data: [{ cluster_id: 'c' }] })
 const notReady = json({ error_code: 50003, message: 'not ready', hint: 'retry' }, 503)
 const mirrors = (statuses: Record<string, string>): RequestListener =>
@@ -35,6 +36,37 @@ test('a client whose first request failed works once the node is ready', async t
 test("a proxy's HTML page is not taken for a successful change", async t => {
   const admin = await scripted(t, [cluster, (_request, response) => response.end('<html>Sign in</html>')])
   await rejects(admin.deleteLink('west'), { name: 'RestFailure', status: 502 })
+})
+
+const unversioned = json({ data: [{ cluster_id: 'c' }] }, 200, null)
+const apiOf = (version: string): RequestListener => json({ info: { version } }, 200, null)
+
+test('a node that is too old gets no request, and the error has the upgrade step', async t => {
+  const refusal = { status: 426, message: /runs release 0\.5\.0.*upgrade to \d\S+ first/ }
+  const unsent = json({})
+  for (const handlers of [
+    [unversioned, apiOf('0.5.0'), unsent],
+    [json({ data: [{ cluster_id: 'c' }] }, 200, '0.5.0'), unsent],
+  ]) {
+    await rejects((await scripted(t, handlers)).deleteLink('west'), refusal)
+    deepEqual(handlers, [unsent])
+  }
+})
+
+test('a failover reaches a node of the previous release, and a node whose release is unknown', async t => {
+  for (const api of [apiOf(OLDEST_RELEASE), json({}, 404, null)]) {
+    const admin = await scripted(t, [unversioned, api, json({ data: [{ error_code: null }] }, 200, null)])
+    equal((await admin.alterMirrors('west', 'failover', ['a'])).length, 1)
+  }
+})
+
+test('only a link coordinator of the previous release gets the upgrade step for an unknown request', async t => {
+  const unknown = { error_code: 400, message: '"accept" is not known' }
+  const missing = { error_code: 40403, message: 'no such link' }
+  const admin = await scripted(t, [cluster, json(unknown, 400, null), json(unknown, 400), json(missing, 404, null)])
+  await rejects(admin.listLinks(), { status: 400, message: /^"accept" is not known\. .*upgrade all nodes first/ })
+  await rejects(admin.listLinks(), { message: unknown.message })
+  await rejects(admin.listLinks(), { message: missing.message })
 })
 
 test('a stalled node is unreachable after the timeout', async t => {
@@ -78,7 +110,7 @@ test('a stream that breaks before its first event reconnects and learns of the g
 
 test('an action and its wait continue at the next URL when a node dies', async t => {
   const dies: RequestListener = (_request, response) => response.destroy()
-  const accepted = json({ data: [{ mirror_topic_name: 'a', error_code: null }] })
+  const accepted = json({ data: [{ mirror_topic_name: 'a', error_code: null, warning_codes: [] }] })
   const first = await listen(t, [cluster, dies])
   const second = await listen(t, [accepted, json({}, 502), mirrors({ a: 'STOPPED' })])
   const admin = new AdminClient({ url: `${first}, ${second}` })

@@ -1,4 +1,4 @@
-/** The typed client for links and mirror topics. The package exports it and the CLI uses it. It must run on Node 20. */
+/** The typed client for links and mirror topics. The package exports it and the CLI uses it. */
 import type { Acceptance } from '../core/vocabulary/losses.ts'
 import { type MirrorAction, type MirrorActionOptions, mirrorActionOptions } from '../core/vocabulary/mirror-actions.ts'
 import type { CutoverData, ReadinessData, UnblockData } from '../rest/schemas/cutover.ts'
@@ -183,7 +183,7 @@ export class AdminClient {
     link: string,
     sourceTopic: string,
     options: CreateMirrorOptions & ChangeOptions = {},
-  ): Promise<{ mirror_topic_name: string; warnings: string[]; warning_codes?: string[] }> {
+  ): Promise<{ mirror_topic_name: string; warnings: string[]; warning_codes: string[] }> {
     const body = { ...mirrorBody(sourceTopic, options), ...(options.validateOnly && { validate_only: true }) }
     return this.rest.post(mirrorsPath(link), { query: { report: true }, body })
   }

@@ -3,7 +3,9 @@ import type { IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import type { ConnectionOptions, SecureContextOptions } from 'node:tls'
 import { ADDRESS_ATTEMPT_MS } from '../core/address-attempt.ts'
+import { VERSION_HEADER } from '../core/oldest-release.ts'
 import { type ServerEvent, serverEvents } from './event-stream.ts'
+import { assertSupported, withUpgradeStep } from './node-version.ts'
 import { NodeUnreachable, RestFailure } from './rest-failure.ts'
 
 export interface Endpoint {
@@ -38,6 +40,13 @@ export interface StreamOptions extends CallOptions {
   readonly lastEventId?: string | undefined
   readonly onOpen?: () => void
 }
+
+interface Reply<Body> {
+  readonly body: Body
+  readonly version: string | undefined
+}
+
+type Clusters = { data?: { cluster_id?: string }[] } | undefined
 
 /** A comma in the path of a URL is no separator. */
 export const URL_SEPARATOR = /\s*,\s*(?=\w+:\/\/)/
@@ -96,7 +105,8 @@ export class RestClient {
 
   async clusterId(signal?: AbortSignal, timeoutMs?: number): Promise<string> {
     if (this.#clusterId !== undefined) return this.#clusterId
-    const id = await this.#fetchClusterId({ signal, timeoutMs })
+    const { body, version } = await this.#fetchClusters({ signal, timeoutMs })
+    const id = body?.data?.[0]?.cluster_id
     const { url, cluster } = await this.#resolved()
     const expected = this.#expectedCluster ?? cluster
     if (id === undefined) throw notLockstep(url)
@@ -106,19 +116,29 @@ export class RestClient {
         `the node at ${url} belongs to cluster "${id}", not "${expected}"`,
         'Correct the cluster id (--cluster), or use the URL of a node in that cluster (--url).',
       )
+    assertSupported(url, version ?? (await this.#fetchApiVersion({ signal, timeoutMs })))
     this.#clusterId = id
     return id
   }
 
-  async #fetchClusterId(call: CallOptions): Promise<string | undefined> {
-    type Clusters = { data?: { cluster_id?: string }[] } | undefined
+  async #fetchClusters(call: CallOptions): Promise<Reply<Clusters>> {
     for (let left = (await this.#resolved()).urlCount - 1; ; left--) {
       try {
-        return (await this.#json<Clusters>('GET', '/kafka/v3/clusters', call))?.data?.[0]?.cluster_id
+        return await this.#exchange<Clusters>('GET', '/kafka/v3/clusters', call)
       } catch (error) {
         if (left === 0 || !(error instanceof NodeUnreachable)) throw error
       }
     }
+  }
+
+  /**
+   * The release of a node whose response has no version header. Undefined if it cannot be read, which must not prevent
+   * a failover.
+   */
+  async #fetchApiVersion(call: CallOptions): Promise<string | undefined> {
+    const api = await this.#json<{ info?: { version?: string } }>('GET', '/openapi.json', call).catch(() => undefined)
+    call.signal?.throwIfAborted()
+    return api?.info?.version
   }
 
   async #inCluster(path: string, { signal, timeoutMs }: CallOptions): Promise<string> {
@@ -133,11 +153,16 @@ export class RestClient {
   }
 
   async #json<T>(method: string, path: string, options: CallOptions): Promise<T> {
+    return (await this.#exchange<T>(method, path, options)).body
+  }
+
+  async #exchange<T>(method: string, path: string, options: CallOptions): Promise<Reply<T>> {
     try {
-      const body = await text(await this.#send(method, path, options))
+      const response = await this.#send(method, path, options)
+      const body = await text(response)
       const parsed = parseJson(body)
       if (parsed === undefined && body !== '') throw notLockstep((await this.#resolved()).url)
-      return parsed as T
+      return { body: parsed as T, version: versionOf(response) }
     } catch (error) {
       options.signal?.throwIfAborted()
       throw await this.#failure(error)
@@ -183,7 +208,8 @@ export class RestClient {
     if (status >= 200 && status < 300) return response
     const error = (parseJson(await text(response)) ?? {}) as { message?: string; hint?: string; error_code?: number }
     const message = error.message ?? `HTTP ${status} for ${method} ${url.pathname}`
-    throw new RestFailure(status, message, error.hint, error.error_code)
+    const explained = withUpgradeStep(message, { errorCode: error.error_code, version: versionOf(response) })
+    throw new RestFailure(status, explained, error.hint, error.error_code)
   }
 
   async #failure(error: unknown): Promise<Error> {
@@ -194,6 +220,8 @@ export class RestClient {
     return new NodeUnreachable(url, message || String(code), error)
   }
 }
+
+const versionOf = (response: IncomingMessage): string | undefined => response.headersDistinct[VERSION_HEADER]?.[0]
 
 const notLockstep = (url: string): RestFailure =>
   new RestFailure(502, `${url} is not the REST API of a Lockstep node`, undefined)

@@ -5,7 +5,7 @@ import type { MirrorAction } from '../core/vocabulary/mirror-actions.ts'
 import { linkError } from '../link/api/errors.ts'
 import type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
 import { RestFailure } from './rest-failure.ts'
-import { startMirrorAction } from './start-mirror-action.ts'
+import { isStillRunning, lacksResult, startMirrorAction } from './start-mirror-action.ts'
 
 const coordinatorDied = new RestFailure(503, 'the request to the link coordinator failed', undefined, 50003)
 const deposed = linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'another node is the coordinator' })
@@ -30,6 +30,9 @@ async function start(
           mirror_topic_name: name,
           error_code: error?.row.restCode ?? null,
           error_message: error?.message,
+          warnings: [] as string[],
+          warning_codes: [] as string[],
+          partitions: [] as AlterRow['partitions'],
           ...(error?.code && { error_name: error.code }),
         }) as AlterRow,
     )
@@ -47,14 +50,13 @@ test('only topics that a change of coordinator has interrupted are sent again', 
   match(rows[1]?.warnings.join() ?? '', /broker 2 is behind/)
 })
 
-test('errors are recognized by name whatever their text, and by text if they have no name', async () => {
+test('errors are recognized by name whatever their text', async () => {
   const reworded = [busy, sourceDown].map(({ code, row }) => ({ code, row, message: 'other words' }))
-  const unnamed = [busy, sourceDown].map(({ message, row }) => ({ message, row }))
   const misleading = { code: deposed.code, row: deposed.row, message: busy.message }
-  const first = Object.fromEntries([...reworded, ...unnamed, misleading].entries())
-  const { rows, sent, codes } = await start('failover', [first, { 4: null }])
-  deepEqual(sent, [undefined, ['4']])
-  deepEqual(codes, [null, 50003, null, 50003, null])
+  const first = Object.fromEntries([...reworded, misleading].entries())
+  const { rows, sent, codes } = await start('failover', [first, { 2: null }])
+  deepEqual(sent, [undefined, ['2']])
+  deepEqual(codes, [null, 50003, null])
   equal(rows[0]?.error_name, undefined)
 })
 
@@ -78,6 +80,14 @@ for (const [action, begun, other] of [
     deepEqual((await start(action, [coordinatorDied, response], { mirrors })).codes, [null, 400, 400])
     deepEqual((await start(action, [response], { mirrors })).codes, [400, 400, 400])
   })
+
+test('a lost response and an unfinished action both lack a result, but only the latter is still running', async () => {
+  const mirrors = [{ mirror_topic_name: 'a', mirror_status: 'STOPPED' }]
+  const { rows } = await start('failover', [coordinatorDied, { a: refused, b: busy }], { mirrors })
+  const reworded = rows.map(row => ({ ...row, warnings: ['other words'] }))
+  deepEqual(reworded.map(lacksResult), [true, true])
+  deepEqual(reworded.map(isStillRunning), [false, true])
+})
 
 test('the last error is reported at the timeout', async () => {
   await rejects(start('failover', [], { timeoutMs: 20 }), coordinatorDied)

@@ -2,6 +2,7 @@
  * Sends a mirror action until the link coordinator has accepted or refused each topic, across changes of coordinator.
  */
 import { hasCompleted, type MirrorAction, mirrorActions } from '../core/vocabulary/mirror-actions.ts'
+import type { WarningCode } from '../core/vocabulary/warning-codes.ts'
 import type { AlterRow, MirrorData } from '../rest/schemas/mirrors.ts'
 import { pause } from './pause.ts'
 import { RETRY_MS, type RetryOptions, retryWhileAway } from './retry-while-away.ts'
@@ -14,30 +15,20 @@ export interface ActionRequests {
 }
 
 const UNAVAILABLE = 50003
-/** Releases up to 0.2.0 send no `error_name`. Their messages no longer change. */
-const RELEASED_MESSAGES = {
-  MIRROR_BUSY: /was accepted but has not finished/,
-  SOURCE_NOT_AVAILABLE: /^A request to the remote cluster/,
-} as const
-
-const hasError = (row: AlterRow, name: keyof typeof RELEASED_MESSAGES): boolean =>
-  row.error_code === UNAVAILABLE &&
-  (row.error_name === undefined ? RELEASED_MESSAGES[name].test(row.error_message ?? '') : row.error_name === name)
 
 const RESPONSE_LOST = 'The response to an earlier attempt was lost. Describe the mirror to see its result.'
 
-const isUnfinished = (row: AlterRow): boolean => hasError(row, 'MIRROR_BUSY')
+const isUnfinished = (row: AlterRow): boolean => row.error_name === 'MIRROR_BUSY'
 
-/** The same for a result of `startMirrorAction`, in which that error has become a warning. */
-export const isStillRunning = (row: AlterRow): boolean =>
-  isUnfinished(row) ||
-  (row.warning_codes
-    ? lacksResult(row) && !row.warnings.includes(RESPONSE_LOST)
-    : (row.warnings ?? []).some(text => RELEASED_MESSAGES.MIRROR_BUSY.test(text)))
+const lacksResultFor = (row: AlterRow, code: WarningCode): boolean =>
+  row.warning_codes.includes(code) && row.partitions.length === 0
+
+/** The same as `isUnfinished` for a result of `startMirrorAction`, in which that error has become a warning. */
+export const isStillRunning = (row: AlterRow): boolean => isUnfinished(row) || lacksResultFor(row, 'ACTION_PENDING')
 
 /** True if the action was accepted, but has not finished or has lost its response. */
 export const lacksResult = (row: AlterRow): boolean =>
-  row.warning_codes?.includes('ACTION_PENDING') === true && row.partitions.length === 0
+  lacksResultFor(row, 'ACTION_PENDING') || lacksResultFor(row, 'RESPONSE_LOST')
 
 /** Takes the missing results of a failover from its stored report, as far as that has them and can be read. */
 export async function withStoredResults(
@@ -53,7 +44,7 @@ export async function withStoredResults(
 
 /** An unreachable remote cluster is a refusal: the operator has to decide on a failover. */
 const isInterrupted = (row: AlterRow): boolean =>
-  row.error_code === UNAVAILABLE && !isUnfinished(row) && !hasError(row, 'SOURCE_NOT_AVAILABLE')
+  row.error_code === UNAVAILABLE && !isUnfinished(row) && row.error_name !== 'SOURCE_NOT_AVAILABLE'
 
 export async function startMirrorAction(requests: ActionRequests, options: RetryOptions): Promise<AlterRow[]> {
   const rows = new Map<string, AlterRow>()
@@ -68,7 +59,10 @@ export async function startMirrorAction(requests: ActionRequests, options: Retry
     for (const row of attempts > 1 ? await withEarlierAttempts(response, requests, options) : response) {
       const known = rows.get(row.mirror_topic_name)
       if (known && !isInterrupted(known)) continue
-      rows.set(row.mirror_topic_name, isUnfinished(row) ? accepted(row, row.error_message ?? '') : row)
+      rows.set(
+        row.mirror_topic_name,
+        isUnfinished(row) ? accepted(row, 'ACTION_PENDING', row.error_message ?? '') : row,
+      )
     }
     topics = [...rows.values()].filter(isInterrupted).map(row => row.mirror_topic_name)
     if (topics.length === 0 || performance.now() > options.deadlineMs) return [...rows.values()]
@@ -86,7 +80,7 @@ async function withEarlierAttempts(
   const mirrors = await retryWhileAway(list, options)
   const begun = new Set(mirrors.filter(mirror => hasBegun(action, mirror)).map(mirror => mirror.mirror_topic_name))
   const isRepeated = (row: AlterRow) => row.error_code && !isInterrupted(row) && begun.has(row.mirror_topic_name)
-  return rows.map(row => (isRepeated(row) ? accepted(row, RESPONSE_LOST) : row))
+  return rows.map(row => (isRepeated(row) ? accepted(row, 'RESPONSE_LOST', RESPONSE_LOST) : row))
 }
 
 function hasBegun(action: MirrorAction, mirror: MirrorData): boolean {
@@ -97,10 +91,10 @@ function hasBegun(action: MirrorAction, mirror: MirrorData): boolean {
   return hasCompleted(action, mirror) || (action === 'truncate-and-restore' && status.endsWith('_RESTORE'))
 }
 
-const accepted = ({ error_name: _, ...row }: AlterRow, warning: string): AlterRow => ({
+const accepted = ({ error_name: _, ...row }: AlterRow, code: WarningCode, warning: string): AlterRow => ({
   ...row,
   error_code: null,
   error_message: null,
-  warnings: [...(row.warnings ?? []), warning],
-  ...(row.warning_codes && { warning_codes: [...row.warning_codes, 'ACTION_PENDING'] }),
+  warnings: [...row.warnings, warning],
+  warning_codes: [...row.warning_codes, code],
 })

@@ -15,8 +15,6 @@ export type OutputFormat = 'human' | 'json' | 'yaml'
 export const OUTPUT_FORMATS: readonly OutputFormat[] = ['human', 'json', 'yaml']
 
 export interface CommandContext {
-  /** True for a command whose piped tables have no released shape, and so get the columns of a screen. */
-  readonly hasScreenColumns?: boolean
   readonly admin: AdminClient
   /** The transport of `admin`, for the other routes. */
   readonly rest: RestClient

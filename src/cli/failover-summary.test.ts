@@ -1,4 +1,4 @@
-/** The result of a failover fits on one screen, and piped output keeps its table. */
+/** The result of a failover fits on one screen, and piped output has all details. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -92,12 +92,13 @@ test('a possible loss of output is the first finding, with its groups', async ()
   ok(out.replace(/\s+/g, ' ').includes(`Check - All topics: ${LOST}`), out)
 })
 
-test('--details and piped output have the tables, and only a screen gets new columns', async () => {
+test('--details and piped output have the same tables', async () => {
   const engine = engineWith(index => `topic-${index}`, [])
   const piped = await lockstep(engine, FAILOVER)
   match(piped.out, /^Mirror Topic Name +Partition/)
-  match(piped.out, /^Producer ID +Topic Name +Partition +Last Offset +Aborted From$/m)
-  doesNotMatch(piped.out, /Lost|about/)
+  match(piped.out, /^Transactional ID +Producer ID +Topic Name +Partition +First Offset +Last Offset +Aborted From$/m)
+  match(piped.out, /10 \+ about 30/)
+  doesNotMatch(piped.out, /Lost/)
   match(piped.err, /About 600 records/)
   const { out, err } = await lockstep(engine, ['mirror', 'failover-report', '--link', 'west', '--details'])
   match(out, /^topic-3 +3 +topic-3 +0 +1 +9$/m, out + err)

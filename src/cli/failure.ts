@@ -46,8 +46,7 @@ export function exitCodeOf(error: unknown): number {
 export function failureText(error: unknown): string {
   if (error instanceof Interrupted) return `${error.message}\n`
   const message = error instanceof RestFailure ? withFlags(error.message) : messageOf(error)
-  const link = /^The cluster link doesn't exist: '(.*)'\.$/.exec(message)?.[1]
-  const text = `Error: ${link === undefined ? message : `cluster link "${link}" not found`}\n`
+  const text = `Error: ${message}\n`
   if (error instanceof NodeUnreachable) return `${text}Hint: ${UNREACHABLE_HINT}\n`
   if (error instanceof NodesNeeded) return `${text}Hint: ${error.hint}\n`
   return error instanceof RestFailure && error.hint ? `${text}Hint: ${withFlags(error.hint)}\n` : text

@@ -56,6 +56,6 @@ test('apply prints filters as text that fits the screen, and as JSON for program
     '        shop.tmp',
   ])
   const piped = await lockstep(new FakeEngine(), ['apply', '-f', file, '--dry-run'])
-  equal(piped.out.split('\n')[1], `    + acl.filters=${ALL_ACLS}`)
+  equal(piped.out.split('\n')[1], '    + acl.filters: all ACLs')
   equal(JSON.parse((await apply('-o', 'json')).out).changes[0].configs[0].to, ALL_ACLS)
 })

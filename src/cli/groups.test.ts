@@ -28,7 +28,7 @@ test('group list shows offsets, states and reasons', async () => {
   ]
   const { code, out } = await lockstep(engine, ['group', 'list', '--link', 'west'])
   strictEqual(code, 0)
-  match(out, /billing +LOCAL_MIRROR +orders +3 +9 +false +CONFLICT +somebody else/)
+  match(out, /billing +LOCAL_MIRROR +orders +3 +9 +CONFLICT +somebody else/)
   const [json] = JSON.parse((await lockstep(engine, ['group', 'list', '--link', 'west', '-o', 'json'])).out)
   deepStrictEqual([json.group, json.source_offset, json.state], ['billing', 9, 'CONFLICT'])
 })

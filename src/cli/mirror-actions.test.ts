@@ -118,7 +118,7 @@ test('mirror describe lists the transactions that a failover may have split', as
   ]
   engine.mirrors = [fakeMirror('orders', { splitTransactions: { producers, isComplete: true } })]
   const { out } = await lockstep(engine, ['mirror', 'describe', 'orders', '--link', 'west'])
-  match(out, /may be split across partitions:\n.*1007\W+orders\W+1\W+1198\W+1190/s)
+  match(out, /may be split across partitions:\n.*1007\W+orders\W+1\W+1100\W+1198\W+1190/s)
 })
 
 test('the failover prompt does not take the last lag of a paused partition for all that is missing', async () => {

@@ -31,15 +31,14 @@ test('161 mirrors take a line each, with distinct names and every fault', async 
   match(out, /Max Lag +Time Lag\n\nLink: frankfurt-production-to-dublin\n.*\nLink: virginia-production-to-dublin\n/s)
 })
 
-test('a pipe gets the released columns and whole names', async () => {
+test('a pipe gets the columns of a screen, and whole names', async () => {
   const { out } = await lockstepAt(url, ['mirror', 'list'])
   const name = engine.mirrors[0]?.mirrorTopicName
   deepStrictEqual(
     out.split('\n', 2).map(line => line.split(/ {2,}/).join()),
     [
-      'Link Name,Mirror Topic Name,Source Topic Name,Mirror Status,Status Time (ms),Num Partition,Max Per ' +
-        'Partition Mirror Lag,Health',
-      `frankfurt-production-to-dublin,${name},${name},ACTIVE,1700000000000,2,5,HEALTHY`,
+      'Link,Mirror Topic,Status,Since (UTC),Partitions,Max Lag,Time Lag',
+      `frankfurt-production-to-dublin,${name},ACTIVE,2023-11-14 22:13,2,5,12 ms`,
     ],
   )
 })

@@ -15,12 +15,7 @@ export interface Column<Row> {
   /** Left out of JSON and YAML when the value is empty. */
   readonly optional?: boolean
   readonly fit?: Fit
-  /** Replaces the heading or text on a screen. Piped output keeps the form that scripts parse. */
-  readonly onScreen?: Partial<Pick<Column<Row>, 'heading' | 'text'>>
 }
-
-export const showsScreenColumns = ({ terminal, hasScreenColumns }: CommandContext): boolean =>
-  hasScreenColumns ?? terminal.outIsScreen
 
 /** Prints rows; an empty list says so to people and is [] for machines. */
 export function printRows<Row>(
@@ -36,7 +31,7 @@ export function printRows<Row>(
   if (rows.length === 0) return context.terminal.out(`${view.empty}\n`)
   printTable(
     context.terminal,
-    columns.map(column => textColumn(showsScreenColumns(context) ? { ...column, ...column.onScreen } : column, rows)),
+    columns.map(column => textColumn(column, rows)),
   )
 }
 

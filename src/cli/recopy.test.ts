@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { AdminClient } from '../admin/admin-client.ts'
-import { RestFailure } from '../admin/rest-failure.ts'
 import { batchesIn } from '../kafka/protocol/batches/batch-iteration.ts'
 import { buildBatch } from '../kafka/protocol/batches/build-batch.ts'
 import { buildEndMarker } from '../kafka/protocol/batches/control-batch.ts'
@@ -317,24 +316,6 @@ test('a recopy whose request fails says that it may have to be repeated', async 
     throw linkError('COORDINATOR_NOT_AVAILABLE', { reason: 'this node is stopping' })
   }
   match((await recopy()).err, /Warning: The command has not replaced orders.*repeat.*\nError: .*is stopping/s)
-})
-
-test('a recopy works with a node that cannot fence a topic for its export', async t => {
-  const { fixture, recopy, files } = await failedOver(t)
-  const { alterMirrors } = AdminClient.prototype
-  t.mock.method(
-    AdminClient.prototype,
-    'alterMirrors',
-    function (this: AdminClient, ...request: Parameters<typeof alterMirrors>) {
-      const message = 'body must NOT have additional properties: "await_export" is not known'
-      return request[3]?.awaitExport
-        ? Promise.reject(new RestFailure(400, message, undefined))
-        : alterMirrors.apply(this, request)
-    },
-  )
-  deepEqual([(await recopy()).code, files().length], [0, 1])
-  await fixture.pass(5000)
-  deepEqual(fixture.east.contents('orders'), fixture.west.contents('orders'))
 })
 
 test('a topic whose new copy does not appear is not reported as restored', async t => {

@@ -3,6 +3,7 @@ import { deepStrictEqual, match, ok, strictEqual } from 'node:assert/strict'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { VERSION_HEADER } from '../core/oldest-release.ts'
 import { fakeTerminal } from './fakes/fake-terminal.ts'
 import { startFixedNode } from './fakes/fixed-node.ts'
 import { lockstepAt } from './fakes/run-command.ts'
@@ -30,7 +31,7 @@ async function eventNode(t: TestContext, streams: readonly string[]) {
     const stream = streams[requested.length] ?? ''
     requested.push(request.headers['last-event-id'] as string | undefined)
     if (stream === notReady) {
-      response.writeHead(503, { 'content-type': 'application/json' }).end(notReady)
+      response.writeHead(503, { 'content-type': 'application/json', [VERSION_HEADER]: '1.2.3' }).end(notReady)
       return
     }
     response.write(stream)
@@ -81,8 +82,18 @@ test('waiting ends with the topics that fail, and says so', async t => {
   strictEqual((await lockstepAt(url, ['mirror', 'failover', 'x', '--link', 'west', '--wait=soon'])).code, 2)
 })
 
+const ACCEPTED = {
+  error_code: null,
+  open_transactions: 0,
+  groups_behind: [],
+  groups_in_use: [],
+  group_offsets: [],
+  warnings: [],
+  warning_codes: [],
+}
+
 test('the hint after a timeout names the topic that lags, and not one that waits for it', async t => {
-  const row = { error_code: null, open_transactions: 0, groups_behind: [], groups_in_use: [], mirror_lags: [] }
+  const row = { ...ACCEPTED, mirror_lags: [] }
   const data = ['idle', 'slow'].map((name, lag) => {
     return {
       ...row,
@@ -94,7 +105,7 @@ test('the hint after a timeout names the topic that lags, and not one that waits
     }
   })
   const server = createServer(({ url }, response) => {
-    response.writeHead(200, { 'content-type': 'application/json' })
+    response.writeHead(200, { 'content-type': 'application/json', [VERSION_HEADER]: '1.2.3' })
     response.end(JSON.stringify({ data: url?.endsWith('/clusters') ? [{ cluster_id: 'c' }] : data }))
   })
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -118,12 +129,12 @@ test('waiting goes on while the node is away', async t => {
   const server = createServer((request, response) => {
     const path = request.url ?? ''
     const json = (status: number, body: unknown) => {
-      response.writeHead(status, { 'content-type': 'application/json' })
+      response.writeHead(status, { 'content-type': 'application/json', [VERSION_HEADER]: '1.2.3' })
       response.end(JSON.stringify(body))
     }
     if (path.endsWith('/clusters')) return json(200, { data: [{ cluster_id: 'c' }] })
-    const mirror = { mirror_topic_name: 'orders', mirror_lags: [], partitions: [], reason: null }
-    const row = { ...mirror, error_code: null, open_transactions: 0, groups_behind: [], groups_in_use: [] }
+    const mirror = { mirror_topic_name: 'orders', max_lag: 0, mirror_lags: [], partitions: [], reason: null }
+    const row = { ...mirror, ...ACCEPTED }
     if (request.method === 'POST') return json(200, { data: [row] })
     const check = checks.shift()
     if (check === 'gone') response.destroy()
@@ -149,11 +160,11 @@ test('waiting for a reverse shows both sides, ends when both are there, and says
     },
   ]
   const server = createServer((request, response) => {
-    const mirror = { mirror_topic_name: 'orders', mirror_lags: [], partitions: [], reason: null }
-    const row = { ...mirror, error_code: null, open_transactions: 0, groups_behind: [], groups_in_use: [] }
+    const mirror = { mirror_topic_name: 'orders', max_lag: 0, mirror_lags: [], partitions: [], reason: null }
+    const row = { ...mirror, ...ACCEPTED }
     const clusters = (request.url ?? '').endsWith('/clusters')
     const data = clusters ? { cluster_id: 'c' } : request.method === 'POST' ? row : { ...mirror, ...checks.shift() }
-    response.writeHead(200, { 'content-type': 'application/json' })
+    response.writeHead(200, { 'content-type': 'application/json', [VERSION_HEADER]: '1.2.3' })
     response.end(JSON.stringify({ data: [data] }))
   })
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))

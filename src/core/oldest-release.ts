@@ -3,6 +3,9 @@
 /** The previous release. Stored data of every release opens, whatever this is. */
 export const OLDEST_RELEASE = '0.6.0'
 
+/** The REST response header with the release of the node that has handled the request, such as the link coordinator. */
+export const VERSION_HEADER = 'x-lockstep-version'
+
 /** What is known of a release that identifies itself only by lacking something that `OLDEST_RELEASE` sends. */
 export const UNNAMED_RELEASE = null
 

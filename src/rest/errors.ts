@@ -212,6 +212,7 @@ export interface ErrorResponse {
     readonly error_code: number
     readonly message: string
     readonly hint?: string
+    readonly error_name?: string
     readonly loss_code?: string
   }
   readonly retryAfterSeconds: number | undefined
@@ -232,6 +233,7 @@ export function errorResponse(error: unknown): ErrorResponse {
         error_code: restCode,
         message: error.message,
         ...(error.hint === undefined ? {} : { hint: error.hint }),
+        error_name: error.code,
         ...(error instanceof UnacceptedLoss && { loss_code: error.loss.code }),
       },
       retryAfterSeconds: status === 503 || status === 429 ? 1 : undefined,

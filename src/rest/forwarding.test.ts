@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { FastifyInstance, InjectOptions, LightMyRequestResponse } from 'fastify'
 import { ManualClock } from '../core/fakes/manual-clock.ts'
+import { VERSION_HEADER } from '../core/oldest-release.ts'
 import { linkError } from '../link/api/errors.ts'
 import { COORDINATOR_WAIT_MS } from './coordinator-wait.ts'
 import { errorResponse, restError } from './errors.ts'
@@ -91,10 +92,22 @@ test('a request waits until this node has taken over, and runs once', async t =>
   )
 })
 
+test("a proxied response has the link coordinator's version, or none", async t => {
+  for (const version of ['9.8.7', undefined]) {
+    const { app } = await start(t, async () =>
+      Response.json({}, { headers: version ? { [VERSION_HEADER]: version } : {} }),
+    )
+    strictEqual((await app.inject(READ)).headers[VERSION_HEADER], version)
+    for (const url of ['/kafka/v3/clusters', '/readyz'])
+      strictEqual((await app.inject(url)).headers[VERSION_HEADER], '1.2.3')
+  }
+})
+
 test('a request goes to the next coordinator if the last one cannot have run it, or if it only reads', async t => {
   const cases = [
     [CHANGE, undefined],
     [CHANGE, notReady],
+    [CHANGE, async () => Response.json({ error_name: 'NOT_READY', message: 'other words' }, { status: 503 })],
     [CHANGE, await failing(t, 'refuses')],
     [READ, await failing(t, 'resets')],
   ] as const

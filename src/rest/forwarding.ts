@@ -7,6 +7,7 @@ import type { ReadableStream } from 'node:stream/web'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { fetchFailureOf } from '../core/errors.ts'
+import { VERSION_HEADER } from '../core/oldest-release.ts'
 import { accepts } from '../core/vocabulary/losses.ts'
 import { clientOf } from './authentication.ts'
 import type { RestContext } from './context.ts'
@@ -15,6 +16,7 @@ import { restError } from './errors.ts'
 import { FORWARDED_HEADER, type ForwardedRequest, type Forwarding, SIGNED_TIME_HEADER } from './ports.ts'
 import { acceptanceIn } from './schemas/accepted-losses.ts'
 import type { AlterConfigsBody } from './schemas/configs.ts'
+import type { ErrorBody } from './schemas/envelope.ts'
 
 /** What is about links: their own resources, and what happens to them. */
 const ABOUT_LINKS = /^\/kafka\/v3\/clusters\/[^/]+\/(?:links|events)(?:[/?:]|$)/
@@ -36,19 +38,22 @@ export function mayDeleteLastCopy(request: FastifyRequest, engine: RestContext['
   return !isAccepted && engine.mayBeMirror((request.params as { topic_name: string }).topic_name)
 }
 
-/** Headers of an answer that the client gets too. */
-const PASSED_BACK = ['content-type', 'retry-after', 'cache-control']
+/** Headers of a response that the client gets too. */
+const PASSED_BACK = ['content-type', 'retry-after', 'cache-control', VERSION_HEADER]
 
 const READ_TIMEOUT_MS = 3000
 const COORDINATOR_CHECK_MS = 500
 /** A node whose own heartbeat is late knows no coordinator for a moment. That must not end a change, which is not repeated. */
 const UNKNOWN_CHECKS_MAX = 6
 
-/**
- * How the response NOT_READY begins, in every release since 0.2.0. A node returns it before the route has done anything. Any other
- * 503 can follow a change that still takes effect.
- */
-const NOT_READY_BODY = '{"error_code":50003,"message":"this node is not ready for link requests: '
+/** A node returns NOT_READY before the route has done anything. Any other 503 can follow a change that still takes effect. */
+function isNotReady(body: string): boolean {
+  try {
+    return (JSON.parse(body) as Static<typeof ErrorBody>).error_name === 'NOT_READY'
+  } catch {
+    return false
+  }
+}
 
 const forwarded = new WeakSet<FastifyRequest>()
 
@@ -165,13 +170,14 @@ async function passOn(request: FastifyRequest, reply: FastifyReply, to: Target, 
     })
     const refusal = response.status === 503 ? await response.text() : undefined
     return {
-      isRepeatable: refusal?.startsWith(NOT_READY_BODY) ?? false,
+      isRepeatable: refusal !== undefined && isNotReady(refusal),
       respond() {
         forwarded.add(request)
         reply.status(response.status)
         for (const name of PASSED_BACK) {
           const value = response.headers.get(name)
-          if (value !== null) reply.header(name, value)
+          if (value === null) reply.removeHeader(name)
+          else reply.header(name, value)
         }
         return reply.send(refusal ?? (response.body ? Readable.fromWeb(response.body as ReadableStream) : null))
       },

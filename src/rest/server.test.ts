@@ -192,6 +192,7 @@ test("an engine's error gives its row's status and code, with a hint for the per
     error_code: 40002,
     message: 'link "west" already exists',
     hint: 'choose another name',
+    error_name: 'X',
   })
 })
 

@@ -6,6 +6,7 @@ import fastifySwagger from '@fastify/swagger'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import fastify, { type FastifyInstance } from 'fastify'
 import { KEEP_ALIVE_MS } from '../core/idle-flows.ts'
+import { VERSION_HEADER } from '../core/oldest-release.ts'
 import { requireAuthentication } from './authentication.ts'
 import { type RestApp, type RestContext, wasAdmitted } from './context.ts'
 import { guardDryRuns } from './dry-runs.ts'
@@ -84,6 +85,7 @@ export async function buildRestApplication(context: RestContext, tls?: TlsOption
     if (response.retryAfterSeconds !== undefined) reply.header('retry-after', String(response.retryAfterSeconds))
     return reply.status(response.status).send(response.body)
   })
+  app.addHook('onRequest', async (_request, reply) => void reply.header(VERSION_HEADER, context.version))
   requireAuthentication(app, context.authenticator, context.forwarding)
   guardDryRuns(app)
   if (context.forwarding) forwardToCoordinator(app, context.forwarding, context)

@@ -66,9 +66,11 @@ const LAYERS: Record<string, readonly string[]> = {
   rest: ['core', 'link/index.ts', 'link/api/engine-api.ts', 'link/api/unaccepted-loss.ts'],
   admin: [
     'core/address-attempt.ts',
+    'core/oldest-release.ts',
     'core/vocabulary/cutover-settings.ts',
     'core/vocabulary/losses.ts',
     'core/vocabulary/mirror-actions.ts',
+    'core/vocabulary/warning-codes.ts',
     'rest/schemas',
     'rest/text',
   ],
@@ -121,6 +123,9 @@ const LAYERS: Record<string, readonly string[]> = {
     'node',
   ],
   ui: [
+    'core/byte-text.ts',
+    'core/counted.ts',
+    'core/duration-text.ts',
     'core/listed.ts',
     'core/vocabulary/mirror-actions.ts',
     'core/vocabulary/warning-codes.ts',

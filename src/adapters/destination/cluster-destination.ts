@@ -20,6 +20,7 @@ import {
   type TopicImage,
   topicByName,
 } from '../../broker/metadata/metadata-image.ts'
+import { isRefusal } from '../../broker/metadata/missing-permission.ts'
 import { topicConfigs } from '../../broker/metadata/topic-configs.ts'
 import type { ReplicaSet } from '../../broker/replica/replica-set.ts'
 import { ByteBudget } from '../../core/async/byte-budget.ts'
@@ -255,13 +256,16 @@ export abstract class ClusterDestination implements ImageSubscriber {
         ok: false,
         reason: creationFailures.get(errorCode) ?? 'failed',
         message: errorMessage ?? errorName(errorCode),
+        ...(isRefusal(errorCode) && { isDenied: true }),
       }
     } catch (error) {
       const message = messageOf(error)
       if (error instanceof Error && error.cause === ErrorCode.TOPIC_ALREADY_EXISTS)
         return { ok: false, reason: 'exists', message }
       const mayExist = (error instanceof OperationalError && error.retriable) || this.topic(request.name) !== undefined
-      return { ok: false, reason: mayExist ? 'unknown' : 'failed', message }
+      // The search for the default replication factor throws the controller's error code as its cause.
+      const isDenied = error instanceof Error && typeof error.cause === 'number' && isRefusal(error.cause)
+      return { ok: false, reason: mayExist ? 'unknown' : 'failed', message, ...(isDenied && { isDenied }) }
     }
   }
 

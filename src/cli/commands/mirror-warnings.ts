@@ -3,7 +3,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { HealthReason } from '../../rest/schemas/health.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import type { AlterRow, MirrorData } from '../../rest/schemas/mirrors.ts'
-import { healthWords, isCatchingUp, isProgress, linkHealthOf, mirrorHealthOf } from '../../rest/text/health-text.ts'
+import { healthWords, isCatchingUp, isProgress } from '../../rest/text/health-text.ts'
 import type { CommandContext } from '../context.ts'
 import { printNotes, printWarnings } from '../output.ts'
 import { catchUpDetails, counted } from '../words.ts'
@@ -45,7 +45,7 @@ function progressNotes(mirrors: readonly MirrorData[]): string[] {
   const copying = mirrors.filter(mirror => isCatchingUp(mirror.health_reasons, mirror.catch_up))
   return [...Map.groupBy(copying, mirror => mirror.link_name)].map(([link, [first, ...others]]) =>
     first && others.length === 0
-      ? progressNote(`Mirror topic "${first.mirror_topic_name}"`, first.catch_up, first.health_reasons?.[0])
+      ? progressNote(`Mirror topic "${first.mirror_topic_name}"`, first.catch_up, first.health_reasons[0])
       : `${counted(others.length + 1, 'mirror topic')} of link "${link}" are catching up. To watch them, run: lockstep top`,
   )
 }
@@ -53,7 +53,7 @@ function progressNotes(mirrors: readonly MirrorData[]): string[] {
 /** The worst reason of each mirror. */
 export function warnOfMirrors(context: CommandContext, mirrors: readonly MirrorData[]): void {
   const found = mirrors.flatMap(mirror => {
-    const reason = mirrorHealthOf(mirror).reasons.find(each => !isProgress(each, mirror.catch_up))
+    const reason = mirror.health_reasons.find(each => !isProgress(each, mirror.catch_up))
     return reason ? [{ topic: mirror.mirror_topic_name, link: mirror.link_name, reason }] : []
   })
   printNotes(context, progressNotes(mirrors))
@@ -72,7 +72,7 @@ export async function warnOfCreations(context: CommandContext, link: string): Pr
   const reading = link === '-' ? context.admin.listLinks() : context.admin.describeLink(link).then(one => [one])
   const warnings = await reading.then(
     links =>
-      links.flatMap(({ link_name: name, health_reasons: reasons = [] }) =>
+      links.flatMap(({ link_name: name, health_reasons: reasons }) =>
         reasons
           .filter(({ code }) => code === 'CREATION_THROTTLED')
           .map(({ message }) => `Link "${name}" has mirrors that are not listed yet: ${message}`),
@@ -88,7 +88,7 @@ export const dryRunWarnings = (rows: readonly AlterRow[]): string[] =>
 
 export function warnOfLinkProblems(context: CommandContext, link: LinkData): void {
   const { link_name: name } = link
-  const { reasons } = linkHealthOf(link)
+  const { health_reasons: reasons } = link
   const problems = reasons.filter(reason => !isProgress(reason, link.catch_up))
   const progress = reasons.find(reason => isProgress(reason, link.catch_up))
   if (progress) printNotes(context, [progressNote(`Link "${name}"`, link.catch_up, progress)])

@@ -82,9 +82,7 @@ async function printed(context: CommandContext, watch: Watch, signal: AbortSigna
 function printTable(context: CommandContext, rows: readonly TopRow[], view: TopView): void {
   const { terminal } = context
   if (rows.length === 0) return terminal.out('No mirror topics.\n')
-  // A script reads the health.
-  const shown = terminal.outIsScreen ? rows : rows.map(row => ({ ...row, isCatchingUp: false }))
-  const picture = { rows: shown, view, subject: '', time: '', problem: undefined }
+  const picture = { rows, view, subject: '', time: '', problem: undefined }
   terminal.out(`${tableLines(picture, terminal.columns(), paintsOf(context)).join('\n')}\n`)
 }
 

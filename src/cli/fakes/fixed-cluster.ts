@@ -63,8 +63,8 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
     },
   ]),
   'POST /links/west/acls:restore': { data: [DELETED_ACL] },
+  'GET /links/west/deleted-acls': { data: [{ ...DELETED_ACL, deleted_time_ms: 1_700_000_000_000 }] },
   'GET /links/west/acls': {
-    deleted_acls: [{ ...DELETED_ACL, deleted_time_ms: 1_700_000_000_000 }],
     ...list([
       {
         link_name: 'west',
@@ -109,7 +109,7 @@ export const FIXED_CLUSTER: Readonly<Record<string, unknown>> = {
     fixedConfig('retention.ms', '604800000', { is_default: true, source: 'DEFAULT_CONFIG' }),
   ]),
   'GET /topics/payments/configs': list([]),
-  'POST /topics/orders/configs:alter': undefined,
+  'POST /topics/orders/configs:alter': { warnings: [], warning_codes: [] },
   'POST /links/west/mirrors:move': {
     kind: 'KafkaMoveMirrors',
     data: [

@@ -8,6 +8,7 @@ const completed = {
   write_block: 'CONFIRMED',
   blocked_topics: ['orders'],
   start_time_ms: 1_796_020_760_000,
+  deadline_ms: 1_796_020_880_000,
   time_without_writers_ms: 3200,
   stranded_records: 0,
   warnings: [],

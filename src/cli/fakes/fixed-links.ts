@@ -3,6 +3,9 @@ import { FIXED_TIME_MS, fixedConfig, list } from './fixed-shapes.ts'
 
 const LINK_ID = 'eEBkTffYSESld6EO898x3w'
 
+const RECREATED = 'the source topic was deleted and recreated'
+const REFUSED = 'cannot connect to kafka-1.west.example.org:9092: connection refused'
+
 const link = (name: string, change: object = {}) => ({
   kind: 'KafkaLinkData',
   metadata: { self: '', resource_name: null },
@@ -64,8 +67,18 @@ const link = (name: string, change: object = {}) => ({
     },
   ],
   troubled_mirror_count: 0,
-  mirror_problems: [
-    { mirror_topic_name: 'payments', mirror_status: 'FAILED', reason: 'the source topic was deleted and recreated' },
+  link_mode: 'DESTINATION',
+  catch_up: null,
+  health: 'UNHEALTHY',
+  health_reasons: [
+    {
+      code: 'MIRROR_FAILED',
+      health: 'UNHEALTHY',
+      message: RECREATED,
+      summary: 'failed',
+      mirror_count: 1,
+      mirrors: [{ mirror_topic_name: 'payments', message: RECREATED }],
+    },
   ],
   ...change,
 })
@@ -75,10 +88,12 @@ const broken = link('a-link-with-a-rather-long-name', {
   topic_names: [],
   link_state: 'UNAVAILABLE',
   link_error: 'BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR',
-  link_error_message: 'cannot connect to kafka-1.west.example.org:9092: connection refused',
+  link_error_message: REFUSED,
   category_counts: [],
   mirror_status_counts: [],
-  mirror_problems: [],
+  health_reasons: [
+    { code: 'LINK_ERROR', health: 'UNHEALTHY', message: REFUSED, summary: 'affected', mirror_count: 0, mirrors: [] },
+  ],
 })
 
 const explanation = {
@@ -157,8 +172,10 @@ export const FIXED_LINKS: Readonly<Record<string, unknown>> = {
     configs: { 'acl.sync.ms': '6000', 'bootstrap.servers': 'a:1' },
     synced_topic_configs: [],
     mirror_errors: [null],
+    recreated_topics: [],
+    conflicting_topics: [],
   },
-  'PUT /links/west/configs:alter': { warnings: [], cleared_configs: ['acl.filters'] },
+  'PUT /links/west/configs:alter': { warnings: [], warning_codes: [], cleared_configs: ['acl.filters'] },
   'POST /links/west/tasks/AclSync:run': undefined,
   'GET /links/west/source-topics': list([
     {

@@ -29,6 +29,8 @@ const mirror = (topic: string, change: object = {}) => ({
   state_time_ms: FIXED_TIME_MS,
   mirror_state_transition_errors: [],
   allowed_actions: ['pause', 'promote', 'failover', 'delete'],
+  max_lag: 1234,
+  total_lag: 1234,
   lag_ms: 8638,
   catch_up: { state: 'CATCHING_UP', lag: 1234, peak_lag: 5000, percent: 75, remaining_ms: 200_000 },
   reason: null,
@@ -45,6 +47,8 @@ const failed = mirror('payments', {
   mirror_status: 'FAILED',
   mirror_topic_error: 'SOURCE_TOPIC_ID_CHANGED',
   allowed_actions: ['resume', 'failover', 'delete'],
+  max_lag: null,
+  total_lag: null,
   lag_ms: null,
   catch_up: null,
   reason: 'the source topic was deleted and created again',
@@ -82,6 +86,9 @@ const altered = (topic: string, change: object = {}) => ({
   groups_behind: ['billing'],
   groups_in_use: ['shipping'],
   retention_bytes_at_risk: 52_428_800,
+  group_offsets: [],
+  warnings: [],
+  warning_codes: [],
   ...change,
 })
 
@@ -97,7 +104,7 @@ const refused = altered('gone', {
 })
 
 const findings: Readonly<Record<string, object>> = {
-  promote: { warnings: ['Source topic "orders" received writes in the last 2 s.'] },
+  promote: { warnings: ['Source topic "orders" received writes in the last 2 s.'], warning_codes: ['SOURCE_WRITES'] },
   failover: {
     group_offsets: [
       {
@@ -108,7 +115,14 @@ const findings: Readonly<Record<string, object>> = {
         repeated_records: 1300,
         estimated_repeats: 540,
       },
-      { group_id: 'shipping', state: 'IN_USE', age_ms: null, reason: 'the group has active members on this cluster' },
+      {
+        group_id: 'shipping',
+        state: 'IN_USE',
+        age_ms: null,
+        reason: 'the group has active members on this cluster',
+        repeated_records: null,
+        estimated_repeats: null,
+      },
     ],
     offset_sync_ms: 30_000,
     recovery_point: { time_ms: 1_790_000_000_000, held_back_by: ['payments'], is_used: true },
@@ -139,7 +153,10 @@ const findings: Readonly<Record<string, object>> = {
 export const FIXED_MIRRORS: Readonly<Record<string, unknown>> = {
   'GET /links/west/mirrors': list([mirror('orders'), failed]),
   'GET /links/-/mirrors': list([mirror('orders'), failed]),
-  'POST /links/west/mirrors': { warnings: ['loops through other clusters were not checked'] },
+  'POST /links/west/mirrors': {
+    warnings: ['loops through other clusters were not checked'],
+    mirror_topic_name: 'orders',
+  },
   'GET /links/west/mirrors/orders': mirror('orders'),
   'GET /links/west/mirrors/payments': failed,
   'GET /links/west/mirrors/orders/history': list([

@@ -1,6 +1,7 @@
 /** A node that gives the same answers for ever; the golden tests run the command line against it. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { VERSION_HEADER } from '../../core/oldest-release.ts'
 import { FIXED_CLUSTER } from './fixed-cluster.ts'
 import { FIXED_CUTOVER } from './fixed-cutover.ts'
 import { FIXED_EVENTS } from './fixed-events.ts'
@@ -72,6 +73,6 @@ function respond(
 }
 
 function json(response: ServerResponse, status: number, body: unknown): void {
-  response.writeHead(status, { 'content-type': 'application/json' })
+  response.writeHead(status, { 'content-type': 'application/json', [VERSION_HEADER]: '1.2.3' })
   response.end(body === undefined ? '' : JSON.stringify(body))
 }

@@ -32,6 +32,7 @@ export const FIXED_VERIFICATION = {
   compared_bytes: 1_048_576,
   compared_batches: 240,
   compared_records: 9996,
+  findings: [],
   topics: [
     {
       mirror_topic_name: 'orders',

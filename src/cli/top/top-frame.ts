@@ -57,7 +57,7 @@ const METRIC_COLUMNS: readonly TopColumn[] = [
 ]
 const CATCH_UP: TopColumn = {
   heading: 'CATCH-UP',
-  text: row => (row.catchUp ? catchUpText(row.catchUp, durationText) : ''),
+  text: row => (row.catchUp ? catchUpText(row.catchUp) : ''),
   isText: true,
   dispensable: 1,
 }

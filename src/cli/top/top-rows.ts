@@ -1,7 +1,7 @@
 /** The rows of `lockstep top`: lags of mirrors, and rates between two samples. Pure; called by the command. */
 
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
-import { isCatchingUp, lagOf, mirrorHealthOf, partitionHealth } from '../../rest/text/health-text.ts'
+import { isCatchingUp, partitionHealth } from '../../rest/text/health-text.ts'
 
 /** What a node said at a moment; `timeMs` is of a clock that only goes forward. */
 export interface Sample {
@@ -16,7 +16,7 @@ export interface TopRow {
   readonly partition: number | undefined
   readonly partitions: number
   readonly status: string
-  /** Undefined if the link coordinator runs an earlier release. */
+  /** Undefined for a partition that no health reason affects. */
   readonly health?: string | undefined
   /** The mirror is DEGRADED only because it has not caught up yet. */
   readonly isCatchingUp?: boolean
@@ -86,9 +86,9 @@ function wholeRow(mirror: MirrorData, parts: readonly TopRow[]): TopRow {
     partition: undefined,
     partitions: mirror.num_partitions,
     status: mirror.mirror_status,
-    health: mirrorHealthOf(mirror).health,
+    health: mirror.health,
     isCatchingUp: isCatchingUp(mirror.health_reasons, mirror.catch_up),
-    lag: lagOf(mirror),
+    lag: mirror.total_lag,
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,
     recordsPerSecond: sum(parts.map(part => part.recordsPerSecond)),

@@ -13,6 +13,9 @@ const mirror = (topic: string, lags: readonly (number | null)[], end: number): M
     mirror_topic_name: topic,
     num_partitions: lags.length,
     mirror_status: 'ACTIVE',
+    health: 'HEALTHY',
+    health_reasons: [],
+    total_lag: lags.includes(null) ? null : lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0),
     lag_ms: 5,
     mirror_lags: lags.map((lag, partition) => ({
       partition,

@@ -159,6 +159,3 @@ export const CHOOSE_STANDBY =
 /** Qualifies the advice to copy stranded records, in health reasons, the CLI and the web UI. */
 export const RETRIED_RECORDS =
   'Forwarded records that were in flight at a failover are counted too, but their producers have retried them here'
-
-/** Begins the refusal of a restore. It rests on the remote cluster's published status, which trails a stop. */
-export const STILL_MIRRORED = 'the remote cluster mirrors it'

@@ -441,6 +441,11 @@ const rows = {
     drill: 'WARNING',
     meaning: 'The action or a cutover has not finished, or cannot be recorded now.',
   },
+  RESPONSE_LOST: {
+    scope: 'topic',
+    drill: 'WARNING',
+    meaning: 'The node has accepted the action, but the client has not received its response.',
+  },
   REPORT_INCOMPLETE: {
     scope: 'topic',
     drill: 'WARNING',

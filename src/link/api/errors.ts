@@ -273,6 +273,13 @@ export const linkErrors = {
     message: (d: { topic: string; reason: string }) => `Topic '${d.topic}' cannot be restored: ${d.reason}.`,
     hint: () => 'If no common offset can be verified, delete the topic on this cluster and recreate it as a mirror.',
   },
+  /** It rests on the remote cluster's published status, which trails a stop. */
+  STILL_MIRRORED: {
+    ...invalid,
+    restCode: 400,
+    message: (d: { topic: string; state: string }) =>
+      `Topic '${d.topic}' cannot be restored: the remote cluster mirrors it (${d.state}): promote it or fail it over there first.`,
+  },
   MIRROR_NEEDS_RECOPY: {
     ...invalid,
     restCode: 400,

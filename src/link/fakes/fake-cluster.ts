@@ -77,6 +77,8 @@ export class FakeCluster {
   deletions: 'allowed' | 'disabled' | 'forbidden' = 'allowed'
   /** Why every new topic is refused. */
   refusalOfAll: string | undefined
+  /** The names for which the node lacks CREATE. */
+  readonly deniedTopics = new Set<string>()
   readonly groupConfigs = new FakeGroupConfigs()
   /** New topics that the node has not polled yet. */
   readonly unpolledTopics = new Set<string>()
@@ -383,6 +385,7 @@ export class FakeCluster {
     if (beforeCreation) await beforeCreation()
     const reason = this.creationFailures.shift()
     if (reason) return { ok: false, reason, message: reason }
+    if (this.deniedTopics.has(name)) return { ok: false, reason: 'failed', message: 'it is denied', isDenied: true }
     await (await vacate?.())?.deleted
     if (this.topicNamed(name)) return { ok: false, reason: 'exists', message: 'it exists' }
     if (this.refusalOfAll) return { ok: false, reason: 'invalid', message: this.refusalOfAll }

@@ -66,7 +66,13 @@ export interface CreateTopicOptions {
 
 export type CreateTopicResult =
   | { readonly ok: true; readonly topic: DestinationTopic }
-  | { readonly ok: false; readonly reason: CreateTopicFailure; readonly message: string }
+  | {
+      readonly ok: false
+      readonly reason: CreateTopicFailure
+      readonly message: string
+      /** True if the cluster has refused the request because the node lacks a permission. */
+      readonly isDenied?: boolean
+    }
 
 export interface MirrorRef {
   readonly topicId: Uuid

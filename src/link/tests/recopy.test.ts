@@ -255,6 +255,16 @@ test('a recopy deletes nothing if the cluster refuses the replication factor of 
   equal(idOf(fixture), topicId)
 })
 
+test('a recopy deletes nothing if the node may not create the new topic, whatever the refusal says', async t => {
+  const fixture = await failedOver(t)
+  const topicId = idOf(fixture)
+  const exported = exportOf(await restore(fixture, { recopy: true, validateOnly: true }))
+  fixture.east.cluster.deniedTopics.add('orders')
+  match((await restore(fixture, { recopy: true, exported }))?.errorMessage ?? '', /new copy, because it is denied/)
+  await fixture.pass(5000)
+  equal(idOf(fixture), topicId)
+})
+
 test('sweep: a recopy that is killed anywhere is finished, or leaves the topic whole and writable', async () => {
   const reached: string[] = []
   for (const side of ['before', 'after'] as const)

@@ -3,7 +3,7 @@
  * heartbeats.
  */
 import { fetchFailureOf } from '../../core/errors.ts'
-import { releaseProblem, UNNAMED_RELEASE } from '../../core/oldest-release.ts'
+import { releaseProblem, UNNAMED_RELEASE, VERSION_HEADER } from '../../core/oldest-release.ts'
 import type { NodeView } from '../../rest/cluster-ports.ts'
 import type { Forwarding } from '../../rest/ports.ts'
 
@@ -56,7 +56,7 @@ export async function probeNode(
     const healthMessage =
       [...reasons, ...warnings].join('; ') || (response.ok ? undefined : `/readyz returned ${response.status}`)
     const isNode = status === 'ready' || status === 'not ready'
-    const version = response.headers.get('x-lockstep-version') ?? (isNode ? UNNAMED_RELEASE : undefined)
+    const version = response.headers.get(VERSION_HEADER) ?? (isNode ? UNNAMED_RELEASE : undefined)
     return {
       healthMessage,
       ...(credentialsError && { credentialsError }),

@@ -343,7 +343,7 @@ export function fakeContext(engine: FakeEngine, change: Partial<RestContext> = {
     health: { notReadyReasons: () => (engine.ready ? [] : ['the link state is being replayed']) },
     metrics: [],
     ui: undefined,
-    version: '0.0.0-test',
+    version: '1.2.3',
     clock: new ManualClock(),
     logger: silentLogger,
     ...change,

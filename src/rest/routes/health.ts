@@ -28,7 +28,7 @@ export function healthRoutes(app: RestApp, context: RestContext): void {
       if (reasons.length > 0) reply.status(503).header('retry-after', '1')
       const warnings = [context.health.warnings?.() ?? [], checked?.warning() ?? []].flat()
       const status = reasons.length === 0 ? 'ready' : 'not ready'
-      return reply.header('x-lockstep-version', context.version).send({
+      return reply.send({
         status,
         reasons,
         ...(warnings.length > 0 && { warnings }),

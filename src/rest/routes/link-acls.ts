@@ -3,7 +3,7 @@ import { aclCommand } from '../../core/acl-command.ts'
 import { admitWhenReady, type RestApp, type RestContext } from '../context.ts'
 import { operationsOf } from '../operation.ts'
 import { alterCluster, describeCluster } from '../ports.ts'
-import { aclFields, CreateAclsBody, entryOf, LinkAclDataList, RestoredAcls } from '../schemas/acls.ts'
+import { aclFields, CreateAclsBody, DeletedLinkAcls, entryOf, LinkAclDataList, RestoredAcls } from '../schemas/acls.ts'
 import { LinkParams, listOf } from '../schemas/envelope.ts'
 
 const operation = operationsOf('links')
@@ -11,11 +11,7 @@ const operation = operationsOf('links')
 export function linkAclRoutes(app: RestApp, context: RestContext): void {
   app.get(
     '/kafka/v3/clusters/:cluster_id/links/:link_name/acls',
-    operation(
-      'List the ACLs that the link created or deleted, and the changes that it withholds',
-      LinkParams,
-      LinkAclDataList,
-    ),
+    operation('List the ACLs that the link created, and the changes that it withholds', LinkParams, LinkAclDataList),
     request => {
       const base = admitWhenReady(context, request, [describeCluster])
       const link = request.params.link_name
@@ -37,10 +33,19 @@ export function linkAclRoutes(app: RestApp, context: RestContext): void {
       return {
         ...listOf('KafkaLinkAclDataList', self, data),
         withheld_changes: withheld ?? null,
-        deleted_acls: context.engine
-          .listDeletedAcls(link)
-          .map(({ acl, timeMs }) => ({ ...aclFields(acl), deleted_time_ms: timeMs })),
       } satisfies LinkAclDataList
+    },
+  )
+
+  app.get(
+    '/kafka/v3/clusters/:cluster_id/links/:link_name/deleted-acls',
+    operation('List the ACLs that the link deleted', LinkParams, DeletedLinkAcls),
+    request => {
+      admitWhenReady(context, request, [describeCluster])
+      const deleted = context.engine.listDeletedAcls(request.params.link_name)
+      return {
+        data: deleted.map(({ acl, timeMs }) => ({ ...aclFields(acl), deleted_time_ms: timeMs })),
+      } satisfies DeletedLinkAcls
     },
   )
 

@@ -130,7 +130,7 @@ export function createRequest(name: string, body: CreateLinkBody): CreateLinkReq
   }
 }
 
-function linkData(link: LinkView, view: { base: string; withTasks: boolean }): LinkData {
+function linkData(link: LinkView, view: { base: string; withTasks: boolean }): Omit<LinkData, 'catch_up'> {
   return {
     kind: 'KafkaLinkData',
     metadata: { self: `${view.base}/links/${link.name}`, resource_name: null },

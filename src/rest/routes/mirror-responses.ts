@@ -6,9 +6,9 @@ import { AlterMirrorsData, type AlterRow, MirrorData } from '../schemas/mirrors.
 
 const lagsOf = (lags: readonly MirrorLagView[]) => lags.map(lag => ({ ...lag, partitionState: lag.state }))
 
-const healthOf = (health: MirrorHealth | undefined) => ({
-  health: health?.level,
-  healthReasons: health?.reasons.map(reason => ({ ...reason, health: reason.level })),
+const healthOf = (health: MirrorHealth) => ({
+  health: health.level,
+  healthReasons: health.reasons.map(reason => ({ ...reason, health: reason.level })),
 })
 
 export function mirrorData(mirror: MirrorView, view: { base: string; withErrors: boolean }): MirrorData {
@@ -17,6 +17,8 @@ export function mirrorData(mirror: MirrorView, view: { base: string; withErrors:
     ...mirror,
     ...resource('KafkaMirrorData', `${view.base}/links/${mirror.linkName}/mirrors/${mirror.mirrorTopicName}`),
     ...healthOf(mirror.health),
+    // The route adds the estimate, which comes from the lag history.
+    catchUp: null,
     mirrorLags: lagsOf(mirror.lags),
     mirrorStatus: mirror.status,
     mirrorTopicError: mirror.error,
@@ -43,12 +45,18 @@ export function alterData(
   return fromView(AlterMirrorsData, {
     ...row,
     ...resource('AlterMirrorsData', `${self}/${row.mirrorTopicName}`),
-    ...healthOf(row.health),
+    health: undefined,
+    ...(row.health && healthOf(row.health)),
     mirrorLags: lagsOf(row.lags),
     partitionLevelTruncationData: truncation.map(part => ({ ...part, partitionId: part.partition })),
     groupsBehind,
     groupsInUse,
-    groupOffsets: groupOffsets.map(offsets => ({ ...offsets, groupId: offsets.group })),
+    groupOffsets: groupOffsets.map(offsets => ({
+      repeatedRecords: null,
+      estimatedRepeats: null,
+      ...offsets,
+      groupId: offsets.group,
+    })),
     messagesTruncated: row.messagesTruncated,
     partitions: row.partitions.map(part => ({ deletedAtSource: null, ...part })),
     recopy: row.recopy,

@@ -126,7 +126,6 @@ function createRoute(app: RestApp, context: RestContext): void {
         tags: ['mirrors'],
         params: LinkParams,
         querystring: Type.Object({ report: Flag }),
-        // An earlier release rejects an unknown field. It would ignore a query parameter, and create the mirror.
         body: Type.Object(
           { ...CreateMirrorBody.properties, validate_only: Type.Optional(Type.Boolean()) },
           { additionalProperties: false },

@@ -56,15 +56,17 @@ export type WithheldAclChange = Static<typeof WithheldAclChange>
 const DeletedLinkAcl = Type.Object({ ...entry, deleted_time_ms: Type.Integer() })
 export type DeletedLinkAcl = Static<typeof DeletedLinkAcl>
 
+/** The oldest comes first. */
+export const DeletedLinkAcls = Type.Object({ data: Type.Array(DeletedLinkAcl) })
+export type DeletedLinkAcls = Static<typeof DeletedLinkAcls>
+
 export const RestoredAcls = Type.Object({ data: Type.Array(Type.Object(entry)) })
 export type RestoredAcls = Static<typeof RestoredAcls>
 
 export const LinkAclDataList = Type.Object({
   ...list('KafkaLinkAclDataList', LinkAclData).properties,
-  /** Null until the link coordinator has read the source's ACLs. Absent in the response of an older node. */
-  withheld_changes: Type.Optional(nullable(Type.Array(WithheldAclChange))),
-  /** The ACLs that the link has deleted, the oldest first. Absent in the response of an older node. */
-  deleted_acls: Type.Optional(Type.Array(DeletedLinkAcl)),
+  /** Null until the link coordinator has read the source's ACLs. */
+  withheld_changes: nullable(Type.Array(WithheldAclChange)),
 })
 export type LinkAclDataList = Static<typeof LinkAclDataList>
 

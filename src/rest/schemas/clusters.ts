@@ -37,7 +37,7 @@ export const NodeData = item('KafkaNodeData', {
   mode: Type.Union([Type.Literal('STANDALONE'), Type.Literal('JOINED'), Type.Literal('CLIENT')]),
   /** Only in client mode: what a mirror keeps of its source. */
   guarantee: Type.Optional(Type.String()),
-  /** Null if the node is down or runs an earlier release. */
+  /** Null if the node does not respond. */
   version: nullable(Type.String()),
   rest_url: Type.String(),
   partitions_led: Type.Integer(),

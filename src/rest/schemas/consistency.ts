@@ -40,7 +40,7 @@ export const FailoverConsistencyData = Type.Object({
   exported_records: nullable(Type.Integer()),
   /** On the link coordinator. Null if nothing was exported. */
   export_directory: nullable(Type.String()),
-  /** All exports of the topic's records beyond the cut. Absent in a dry run, and for a failover of release 0.5.0. */
+  /** All exports of the topic's records beyond the cut. Absent in a dry run, and if the failover's record does not list them. */
   exports: Type.Optional(
     Type.Object({
       /** `export_directory`, and the files of former leaders. The node id is null in standalone mode. */

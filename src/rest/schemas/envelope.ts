@@ -26,6 +26,8 @@ export const ErrorBody = Type.Object({
   error_code: Type.Integer(),
   message: nullable(Type.String()),
   hint: Type.Optional(Type.String()),
+  /** Distinguishes errors that share a code, such as NOT_READY. Absent for an unlisted error. */
+  error_name: Type.Optional(Type.String()),
   /** With LOSS_NOT_ACCEPTED, the code that `accept` must contain. */
   loss_code: Type.Optional(Type.String()),
 })

@@ -12,10 +12,8 @@ export const LinkGroupData = item('KafkaLinkGroupData', {
   topic_name: Type.String(),
   partition: Type.Integer(),
   source_offset: Type.Integer(),
-  /**
-   * The group's lag at the source: the high watermark minus `source_offset`. Null if unknown. Earlier releases omit it.
-   */
-  source_lag: Type.Optional(nullable(Type.Integer())),
+  /** The group's lag at the source: the high watermark minus `source_offset`. Null if unknown. */
+  source_lag: nullable(Type.Integer()),
   synced_offset: nullable(Type.Integer()),
   synced_time_ms: nullable(Type.Integer()),
   /** Time since the source was last seen to have the commit that this cluster holds; null = it holds none. */

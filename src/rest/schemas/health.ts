@@ -1,4 +1,4 @@
-/** The health of mirrors and links. All fields are absent if the link coordinator runs an earlier release. */
+/** The health of mirrors and links. */
 import { type Static, Type } from 'typebox'
 import { type Health as KnownHealth, openState } from './states.ts'
 
@@ -20,7 +20,7 @@ export type HealthReason = Static<typeof HealthReason>
 
 const LinkHealthReason = Type.Object({
   ...reasonFields,
-  summary: Type.Optional(Type.String({ description: 'A few words that complete "3 mirrors ..."' })),
+  summary: Type.String({ description: 'A few words that complete "3 mirrors ..."' }),
   mirror_count: Type.Integer(),
   /** Up to five of the affected mirrors. */
   mirrors: Type.Array(Type.Object({ mirror_topic_name: Type.String(), message: Type.String() })),
@@ -28,14 +28,14 @@ const LinkHealthReason = Type.Object({
 export type LinkHealthReason = Static<typeof LinkHealthReason>
 
 export const mirrorHealthFields = {
-  health: Type.Optional(Health),
+  health: Health,
   /** The worst first. */
-  health_reasons: Type.Optional(Type.Array(HealthReason)),
+  health_reasons: Type.Array(HealthReason),
 }
 
 export const linkHealthFields = {
-  health: Type.Optional(Health),
+  health: Health,
   /** The worst first. */
-  health_reasons: Type.Optional(Type.Array(LinkHealthReason)),
-  mirror_health_counts: Type.Optional(Type.Array(Type.Object({ health: Health, count: Type.Integer() }))),
+  health_reasons: Type.Array(LinkHealthReason),
+  mirror_health_counts: Type.Array(Type.Object({ health: Health, count: Type.Integer() })),
 }

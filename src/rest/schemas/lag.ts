@@ -30,8 +30,8 @@ export const LagSample = Type.Object({
 export type LagSample = Static<typeof LagSample>
 
 export const lagFields = {
-  /** Null if there is no backlog or the lag is unknown. Absent if the link coordinator runs an earlier release. */
-  catch_up: Type.Optional(nullable(CatchUp)),
+  /** Null if there is no backlog or the lag is unknown. */
+  catch_up: nullable(CatchUp),
   /** Only with `include_lag_history=true`; oldest first. */
   lag_history: Type.Optional(Type.Array(LagSample)),
 }

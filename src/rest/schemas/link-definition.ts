@@ -30,11 +30,11 @@ export const CheckedDefinitionData = Type.Object({
   mirror_errors: Type.Array(nullable(Type.String())),
   /** The records that `mirror_configs` would delete. In client mode also whether each new mirror can be exact, and what it costs. */
   mirror_previews: Type.Optional(Type.Array(Type.String())),
-  /** The warning code of each of `mirror_previews`. Absent if an earlier release responds. */
+  /** The warning code of each of `mirror_previews`. */
   mirror_preview_codes: Type.Optional(Type.Array(Type.String())),
   /** Those of `deleted_topics` that the link would auto-create again with these properties. */
-  recreated_topics: Type.Optional(Type.Array(Type.String())),
+  recreated_topics: Type.Array(Type.String()),
   /** Topics of this cluster that keep auto-creation from mirroring a selected topic. Null if the source was not listed. */
-  conflicting_topics: Type.Optional(nullable(Type.Array(Type.String()))),
+  conflicting_topics: nullable(Type.Array(Type.String())),
 })
 export type CheckedDefinitionData = Static<typeof CheckedDefinitionData>

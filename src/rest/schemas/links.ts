@@ -66,26 +66,23 @@ export const LinkData = item('KafkaLinkData', {
   /** Stopped mirrors whose old source has stranded records. */
   stranded_mirror_count: Type.Integer(),
   category_counts: Type.Array(Type.Object({ state_category: Type.String(), count: Type.Integer() })),
-  // The remaining fields are absent if the link coordinator runs an earlier release.
-  link_mode: Type.Optional(Type.String()),
-  bootstrap_servers: Type.Optional(Type.Array(Type.String())),
+  link_mode: Type.String(),
+  bootstrap_servers: Type.Array(Type.String()),
   /** Up to five mirrors each that are FAILED, SOURCE_UNAVAILABLE, or ACTIVE with an error. */
-  mirror_problems: Type.Optional(
-    Type.Array(
-      Type.Object({
-        mirror_topic_name: Type.String(),
-        mirror_status: openState<MirrorStatus>(),
-        reason: Type.String(),
-      }),
-    ),
+  mirror_problems: Type.Array(
+    Type.Object({
+      mirror_topic_name: Type.String(),
+      mirror_status: openState<MirrorStatus>(),
+      reason: Type.String(),
+    }),
   ),
-  /** The link's last cutover. Also absent if it has had none. */
+  /** The link's last cutover. Absent if it has had none. */
   cutover: Type.Optional(CutoverSummaryData),
-  /** Also absent if the link neither syncs schemas nor has subjects to release. */
+  /** Absent if the link neither syncs schemas nor has subjects to release. */
   schema_sync: Type.Optional(SchemaSyncData),
-  /** Also absent if the link takes no recovery points, or has no running mirror. */
+  /** Absent if the link takes no recovery points, or has no running mirror. */
   recovery_point: Type.Optional(RecoveryPointData),
-  /** Also absent if the link names none. */
+  /** Absent if the link names none. */
   consistency_sets: Type.Optional(Type.Array(ConsistencySetData)),
   ...linkHealthFields,
   ...lagFields,

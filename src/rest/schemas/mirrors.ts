@@ -51,8 +51,8 @@ const MirrorLag = Type.Object({
   lag: nullable(Type.Integer()),
   last_source_fetch_offset: Type.Integer(),
   lag_ms: nullable(Type.Integer()),
-  /** When the source last responded to a fetch. Nodes of release 0.1.0 omit it. */
-  last_fetch_time_ms: Type.Optional(nullable(Type.Integer())),
+  /** When the source last responded to a fetch. */
+  last_fetch_time_ms: nullable(Type.Integer()),
   log_start_offset: nullable(Type.Integer()),
   log_end_offset: nullable(Type.Integer()),
   source_high_watermark: nullable(Type.Integer()),
@@ -85,9 +85,9 @@ export const MirrorData = item('KafkaMirrorData', {
   refused_actions: Type.Optional(Type.Array(Type.Object({ action: Type.String(), reason: Type.String() }))),
   /** Only in client mode, and not in lists: what the mirror keeps of its source. */
   guarantee: Type.Optional(Type.String()),
-  /** Null if the lag of a partition is unknown, or the mirror lacks source partitions. Earlier releases omit them. */
-  max_lag: Type.Optional(nullable(Type.Integer())),
-  total_lag: Type.Optional(nullable(Type.Integer())),
+  /** Null if the lag of a partition is unknown, or the mirror lacks source partitions. */
+  max_lag: nullable(Type.Integer()),
+  total_lag: nullable(Type.Integer()),
   lag_ms: nullable(Type.Integer()),
   reason: nullable(Type.String()),
   ...mirrorHealthFields,
@@ -189,16 +189,15 @@ export const AlterMirrorsData = Type.Object({
   metadata: Type.Object({ self: Type.String(), resource_name: nullable(Type.String()) }),
   mirror_topic_name: Type.String(),
   error_code: nullable(Type.Integer()),
-  /**
-   * Distinguishes errors that share a code, such as MIRROR_BUSY. Absent for an unlisted error, and in earlier releases.
-   */
+  /** Distinguishes errors that share a code, such as MIRROR_BUSY. Absent for an unlisted error. */
   error_name: Type.Optional(Type.String()),
   /** With LOSS_NOT_ACCEPTED, the code that `accept` must contain. */
   loss_code: Type.Optional(Type.String()),
   error_message: nullable(Type.String()),
   mirror_lags: Type.Array(MirrorLag),
   // Only in a dry run.
-  ...mirrorHealthFields,
+  health: Type.Optional(mirrorHealthFields.health),
+  health_reasons: Type.Optional(mirrorHealthFields.health_reasons),
   messages_truncated: nullable(Type.Integer()),
   partition_level_truncation_data: Type.Array(
     Type.Object({
@@ -235,14 +234,14 @@ export const AlterMirrorsData = Type.Object({
       reason: nullable(Type.String()),
       /**
        * The offsets between where the group resumes and its last known commit at the source. Null if the link does not
-       * set where it resumes. Earlier releases omit it.
+       * set where it resumes.
        */
-      repeated_records: Type.Optional(nullable(Type.Integer())),
+      repeated_records: nullable(Type.Integer()),
       /**
        * About how many more records the group has processed at the source after that commit, and repeats too. Null if it
-       * is unknown. Earlier releases omit it.
+       * is unknown.
        */
-      estimated_repeats: Type.Optional(nullable(Type.Integer())),
+      estimated_repeats: nullable(Type.Integer()),
       /** Only if that commit lies beyond the mirror: the new records that a job skips if it restores it from a checkpoint. */
       checkpoint_skips: Type.Optional(Type.Integer()),
     }),

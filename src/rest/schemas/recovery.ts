@@ -29,11 +29,11 @@ export const SplitTransactionsData = Type.Object({
   producers: Type.Array(
     Type.Object({
       producer_id: Type.Integer(),
-      /** Null if the source did not report it. Earlier releases omit it. */
-      transactional_id: Type.Optional(nullable(Type.String())),
+      /** Null if the source did not report it. */
+      transactional_id: nullable(Type.String()),
       partition: Type.Integer(),
-      /** The producer's transactions below this offset are whole. Null if it is unknown. Earlier releases omit it. */
-      first_offset: Type.Optional(nullable(Type.Integer())),
+      /** The producer's transactions below this offset are whole. Null if it is unknown. */
+      first_offset: nullable(Type.Integer()),
       /** The last offset that was mirrored of this producer. Null if it is unknown. */
       last_offset: nullable(Type.Integer()),
       /** The first offset of its open transaction, which the failover aborts. */

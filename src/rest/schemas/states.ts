@@ -11,7 +11,7 @@ export type ConsistencyState = 'CONSISTENT' | 'NO_CUT' | 'UNKNOWN' | 'INACTIVE'
 export type VerificationState = 'RUNNING' | 'COMPLETED' | 'CANCELLED'
 export type VerificationOutcome = 'EQUAL' | 'DIFFERENT' | 'INCOMPLETE'
 
-/** One of the known states, or any other string: released programs assign strings to these fields. */
+/** One of the known states, or any other string, because a newer node can report more states. */
 export type OpenState<Known extends string> = Known | (string & Record<never, never>)
 
 /** The schema is a plain string, so that a node can pass on the states of a later release. */

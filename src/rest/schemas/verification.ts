@@ -85,11 +85,9 @@ export const VerificationData = item('KafkaMirrorVerification', {
   compared_bytes: Type.Integer(),
   compared_batches: Type.Integer(),
   compared_records: Type.Integer(),
-  findings: Type.Optional(
-    Type.Array(FindingData, {
-      description: 'What the comparison of groups and access has found. It does not count for `outcome`.',
-    }),
-  ),
+  findings: Type.Array(FindingData, {
+    description: 'What the comparison of groups and access has found. It does not count for `outcome`.',
+  }),
   topics: Type.Array(VerifiedTopic),
 })
 export type VerificationData = Static<typeof VerificationData>

@@ -3,9 +3,5 @@ import { Type } from 'typebox'
 
 export const warningFields = {
   warnings: Type.Array(Type.String()),
-  warning_codes: Type.Optional(
-    Type.Array(Type.String(), {
-      description: 'The code of each warning, in the same order. Absent if an earlier release responds.',
-    }),
-  ),
+  warning_codes: Type.Array(Type.String(), { description: 'The code of each warning, in the same order.' }),
 }

@@ -147,11 +147,11 @@ function exportsText(paths: readonly string[], shown: number): string {
 /** The row without what `setOutcomes` reports. */
 export function withoutSetWarnings(row: AlterRow): AlterRow {
   if (!row.consistency) return row
-  const isKept = (_: string, index: number): boolean => warningRowOf(row.warning_codes?.[index])?.scope !== 'set'
+  const isKept = (_: string, index: number): boolean => warningRowOf(row.warning_codes[index])?.scope !== 'set'
   return {
     ...row,
     warnings: row.warnings.filter(isKept),
-    warning_codes: row.warning_codes?.filter(isKept) ?? [],
+    warning_codes: row.warning_codes.filter(isKept),
     health_reasons: row.health_reasons?.filter(({ code }) => code !== 'NO_CONSISTENT_CUT') ?? [],
   }
 }

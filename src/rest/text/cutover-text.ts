@@ -11,8 +11,6 @@ export function resumedText({ resumed, has_members: hasMembers }: CutoverGroupDa
   return resumed ? `resumed${hasMembers ? '' : ', no members'}` : 'not resumed'
 }
 
-type Cutover = Pick<CutoverData, 'write_block' | 'blocks_writes'>
-
 /** Each sentence claims only what the node has seen. */
 const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
   NONE: '',
@@ -28,9 +26,8 @@ const SENTENCES: Readonly<Record<CutoverData['write_block'], string>> = {
   LIFTED: 'The write block is lifted.',
 }
 
-/** Empty for a cutover without a block. An older node does not report the state of the block. */
-export const blockText = ({ write_block: state, blocks_writes: wasRequested }: Cutover): string =>
-  SENTENCES[state] ?? (wasRequested ? SENTENCES.UNKNOWN : '')
+/** Empty for a cutover without a block. */
+export const blockText = ({ write_block: state }: Pick<CutoverData, 'write_block'>): string => SENTENCES[state]
 
 /** The result of a completed cutover. Its warnings name the read-only topics. */
 export const writableText = ({ read_only_topics: denied = [] }: Pick<CutoverData, 'read_only_topics'>): string =>

@@ -9,6 +9,7 @@ function rowOf(topic: string, warnings: Partial<Record<WarningCode, string>>): A
   const row: Partial<AlterRow> = {
     mirror_topic_name: topic,
     partitions: [],
+    group_offsets: [],
     warnings: Object.values(warnings),
     warning_codes: Object.keys(warnings),
   }

@@ -1,6 +1,6 @@
 /** Sums up the rows of a failover or its dry run, for the CLI and the stored report. Pure. */
 import { byteText } from '../../core/byte-text.ts'
-import { counted } from '../../core/counted.ts'
+import { counted, grouped } from '../../core/counted.ts'
 import { durationText } from '../../core/duration-text.ts'
 import { listed } from '../../core/listed.ts'
 import { USUAL_RANK, warningRowOf } from '../../core/vocabulary/warning-codes.ts'
@@ -66,16 +66,14 @@ function lostText(rows: readonly AlterRow[]): string {
 
 function repeatedText(rows: readonly AlterRow[]): string {
   if (rows.some(row => row.consistency?.is_unfinished)) return 'Unknown until the failover has finished.'
-  const offsets = rows.flatMap(row => row.group_offsets ?? [])
+  const offsets = rows.flatMap(row => row.group_offsets)
   const groupsWith = (count: (offset: (typeof offsets)[number]) => unknown): string[] => [
     ...new Set(offsets.filter(count).map(offset => offset.group_id)),
   ]
   const rewound = groupsWith(offset => offset.repeated_records)
-  const unknown = groupsWith(
-    ({ repeated_records: known, estimated_repeats: more }) => (known ?? null) === null || (more ?? null) === null,
-  )
+  const unknown = groupsWith(({ repeated_records: known, estimated_repeats: more }) => known === null || more === null)
   const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
-  const unstored = rows.flatMap(row => (row.warning_codes?.includes('REPORT_INCOMPLETE') ? row.mirror_topic_name : []))
+  const unstored = rows.flatMap(row => (row.warning_codes.includes('REPORT_INCOMPLETE') ? row.mirror_topic_name : []))
   const skips = counted(sum(offsets.map(offset => offset.checkpoint_skips)), 'new record')
   const ahead = groupsWith(offset => offset.checkpoint_skips)
   const ofCheckpoints = ahead.length > 0 && `From its own checkpoint, ${namesOf(ahead)} would skip ${skips} instead.`
@@ -100,14 +98,14 @@ function repeatedText(rows: readonly AlterRow[]): string {
 
 /** Undefined if the groups have probably processed nothing after the last sync. */
 export function estimateText(rows: readonly AlterRow[]): string | undefined {
-  const estimate = sum(rows.flatMap(row => row.group_offsets ?? []).map(offset => offset.estimated_repeats))
+  const estimate = sum(rows.flatMap(row => row.group_offsets).map(offset => offset.estimated_repeats))
   if (estimate === 0) return undefined
   const syncMs = rows.find(row => row.offset_sync_ms)?.offset_sync_ms ?? 0
   return sentences(
     `About ${counted(estimate, 'record')}, if the groups kept running after the last offset sync.`,
     syncMs > SHORT_SYNC_MS &&
       `With consumer.offset.sync.ms at ${durationText(SHORT_SYNC_MS)} instead of ${durationText(syncMs)}, expect about ` +
-        `${Math.ceil((estimate * SHORT_SYNC_MS) / syncMs).toLocaleString('en-US')}.`,
+        `${grouped(Math.ceil((estimate * SHORT_SYNC_MS) / syncMs))}.`,
   )
 }
 
@@ -143,8 +141,8 @@ function risksOf(rows: readonly AlterRow[]): Risk[] {
     const blocked = row.partitions.find(({ waiting_for: what }) => what !== null)?.waiting_for
     return [
       ...(row.retention_bytes_at_risk ? [{ code: 'RETENTION_DELETES', topic, message: atRisk }] : []),
-      ...(row.warnings ?? []).map((message, index) => ({
-        code: row.warning_codes?.[index] ?? message,
+      ...row.warnings.map((message, index) => ({
+        code: row.warning_codes[index] ?? message,
         topic,
         message,
       })),

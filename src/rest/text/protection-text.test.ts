@@ -52,10 +52,6 @@ test('a topic that waits for the export of a failback is not protected', () => {
   deepEqual([protectionOf(causes), causes.length], ['NOT_PROTECTED', 1])
 })
 
-test('a link coordinator that reports no health leaves the protection unknown', () => {
-  equal(protectionOf(causesOf(linkWith([], { health: undefined, health_reasons: undefined }), [])), 'UNKNOWN')
-})
-
 test('a source is lost with the first failed probe, but not because it refuses a password', () => {
   equal(isSourceLost(linkWith([], { link_error: 'TIMEOUT_ERROR' })), true)
   equal(isSourceLost(linkWith([], { link_state: 'FAILED', link_error: 'AUTHENTICATION_ERROR' })), false)

@@ -5,7 +5,6 @@ import type { NodeData } from '../schemas/clusters.ts'
 import type { GroupSelectionReport } from '../schemas/groups.ts'
 import type { LinkHealthReason } from '../schemas/health.ts'
 import type { LinkData } from '../schemas/links.ts'
-import { linkHealthOf } from './health-text.ts'
 
 /** The worst first. AT_RISK means that a failover would work now, but something needs action. */
 const PROTECTIONS = ['NOT_PROTECTED', 'UNKNOWN', 'AT_RISK', 'PROTECTED'] as const
@@ -75,18 +74,17 @@ export const isSourceLost = ({ link_state: state, link_error: error }: LinkData)
 export const isSourceSound = (link: LinkData): boolean =>
   link.link_state === 'ACTIVE' &&
   link.link_error === 'NO_ERROR' &&
-  !link.health_reasons?.some(({ code }) => OUTAGES.includes(code))
+  !link.health_reasons.some(({ code }) => OUTAGES.includes(code))
 
 export const protectionOf = (causes: readonly Pick<Cause, 'protection'>[]): Protection =>
   PROTECTIONS.find(each => causes.some(({ protection }) => protection === each)) ?? 'PROTECTED'
 
 /** What needs action on the cluster of this link and these nodes, the worst first. */
 export function causesOf(link: LinkData, nodes: readonly NodeData[]): Cause[] {
-  const { health, reasons } = linkHealthOf(link)
+  const { health_reasons: reasons } = link
   const isRefused = reasons.some(({ code }) => code === 'CREDENTIALS_REFUSED')
   const all = [
     ...reasons.map(causeOf).map(cause => (cause.code === 'LINK_ERROR' ? withOutage(link, cause) : cause)),
-    ...(health === undefined ? [UNREPORTED] : []),
     ...pauseOf(link),
     ...unfinishedRestore(link),
     ...missingRecoveryPoint(link),
@@ -116,8 +114,7 @@ function causeOf({ code, health, message, summary, mirror_count: count, mirrors 
   return {
     code,
     protection: DEFEATS_FAILOVER.includes(code) ? 'NOT_PROTECTED' : (OF_HEALTH[health] ?? 'UNKNOWN'),
-    title:
-      count > 0 ? `${counted(count, 'mirror')} ${summary ?? 'affected'}` : words.replace(/^./, c => c.toUpperCase()),
+    title: count > 0 ? `${counted(count, 'mirror')} ${summary}` : words.replace(/^./, c => c.toUpperCase()),
     message,
     topics: mirrors.map(({ mirror_topic_name: topic }) => topic),
   }
@@ -132,14 +129,6 @@ function withOutage(link: LinkData, cause: Cause): Cause {
     protection: 'NOT_PROTECTED',
     title: 'The link cannot reach the source',
   }
-}
-
-const UNREPORTED: Cause = {
-  code: 'HEALTH_UNKNOWN',
-  protection: 'UNKNOWN',
-  title: 'Health unknown',
-  message: 'The link coordinator reports no health. Upgrade it',
-  topics: [],
 }
 
 /** A pause lowers no health, because an operator has requested it. */
@@ -166,7 +155,7 @@ function unfinishedRestore(link: LinkData): Cause[] {
 }
 
 /** Only a link with an objective reports this as a reason. */
-function missingRecoveryPoint({ recovery_point: point, health_reasons: reasons = [] }: LinkData): Cause[] {
+function missingRecoveryPoint({ recovery_point: point, health_reasons: reasons }: LinkData): Cause[] {
   const code = 'RECOVERY_POINT_TOO_OLD'
   if (point?.age_ms !== null || reasons.some(reason => reason.code === code)) return []
   const message = 'A failover could not rewind the groups, so applications could lose output'

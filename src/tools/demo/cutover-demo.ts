@@ -1,12 +1,13 @@
 /** `lockstep demo --cutover`: two producers move one at a time, and then run through a cutover without a restart. */
 import { sleep } from '../../core/async/clock.ts'
+import { grouped } from '../../core/counted.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { trafficText } from '../../rest/text/traffic-text.ts'
 import { CountingProducer } from './counting-producer.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoStage, unexpectedEnd } from './demo-stage.ts'
 import { caughtUp, interrupted } from './mirror-steps.ts'
 import type { NodeProcess } from './node-process.ts'
-import { countText, secondsText } from './number-text.ts'
 import { TopicClient } from './topic-client.ts'
 
 const TOPIC = 'orders'
@@ -69,7 +70,7 @@ class CutoverPlay {
     )
     const pauseMs = Math.max(checkout.longestWaitMs, billing.longestWaitMs)
     return (
-      `${countText(records)} records, no producer error, longest pause ${secondsText(pauseMs)} s: ` +
+      `${grouped(records)} records, no producer error, longest pause ${durationText(pauseMs)}: ` +
       'east has every record once and in order'
     )
   }
@@ -102,7 +103,7 @@ class CutoverPlay {
       signal.throwIfAborted()
       const { produce_traffic: traffic } = await this.#east.admin.describeMirror(LINK, TOPIC)
       if (traffic?.forwarded_records_per_second && (traffic.direct_quiet_ms ?? -1) >= quietMs)
-        return io.err(`  ${trafficText(traffic, ms => `${secondsText(ms)} s`)}\n`)
+        return io.err(`  ${trafficText(traffic)}\n`)
       await sleep(clock, POLL_MS, signal)
     }
     throw new DemoError(`east has not reported the expected traffic within ${WAIT_MS_MAX / 1000} s`)

@@ -1,12 +1,12 @@
 /** `lockstep demo --exactly-once`: two links mirror the same transfers, and only one of them has a consistency set. */
 import { sleep } from '../../core/async/clock.ts'
+import { grouped } from '../../core/counted.ts'
 import type { AlterRow } from '../../rest/schemas/mirrors.ts'
 import { setOutcomes } from '../../rest/text/consistency-text.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoStage, unexpectedEnd } from './demo-stage.ts'
 import { interrupted } from './mirror-steps.ts'
 import type { NodeProcess } from './node-process.ts'
-import { countText } from './number-text.ts'
 import { TopicClient } from './topic-client.ts'
 import { runTransfers, type Transfer } from './transfers.ts'
 
@@ -84,7 +84,7 @@ async function transferUntilKilled(
   try {
     await Promise.race([fallBehind(), transfers])
     await west.kill()
-    io.err(`west is killed with SIGKILL after ${countText(committed.size)} transfers; failing over\n`)
+    io.err(`west is killed with SIGKILL after ${grouped(committed.size)} transfers; failing over\n`)
     return committed
   } finally {
     for (const client of clients) client.close()
@@ -134,6 +134,6 @@ function splitOf({ debits, credits }: Books): number {
 }
 
 function booksText(books: Books): string {
-  const sides = TOPICS.map(topic => `${countText(books[topic].length)} ${topic} ($${countText(totalOf(books[topic]))})`)
-  return `${sides.join(', ')}, ${countText(splitOf(books))} transfers split`
+  const sides = TOPICS.map(topic => `${grouped(books[topic].length)} ${topic} ($${grouped(totalOf(books[topic]))})`)
+  return `${sides.join(', ')}, ${grouped(splitOf(books))} transfers split`
 }

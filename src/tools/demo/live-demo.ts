@@ -4,9 +4,10 @@
  */
 
 import { sleep } from '../../core/async/clock.ts'
+import { byteText } from '../../core/byte-text.ts'
+import { grouped } from '../../core/counted.ts'
 import { type DemoStage, unexpectedEnd } from './demo-stage.ts'
 import type { NodeProcess } from './node-process.ts'
-import { countText, megabytesText } from './number-text.ts'
 import { OrderProducer } from './order-producer.ts'
 import { invitation, readyCommands } from './ready-commands.ts'
 import { TopicClient } from './topic-client.ts'
@@ -51,9 +52,7 @@ async function play(
     node: east,
     link: LINK,
     topic: TOPIC,
-    footer: () => [
-      `${note}: ${countText(producer.records)} orders, ${megabytesText(producer.bytes)} MB, all codecs in turn.`,
-    ],
+    footer: () => [`${note}: ${grouped(producer.records)} orders, ${byteText(producer.bytes)}, all codecs in turn.`],
   })
   const westLost = west.ended.then(async reason => {
     // Ctrl-C reaches the nodes as well, maybe before us.

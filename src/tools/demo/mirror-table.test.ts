@@ -30,23 +30,23 @@ const metrics = (given: Partial<MirrorMetrics> = {}): MirrorMetrics => ({
 
 test('a terminal of 80 columns shows every column', () => {
   deepStrictEqual(drawMirror(metrics(), { columns: 80, rows: 24, colour: false }), [
-    'mirror orders over link west: ACTIVE, 1:07',
+    'mirror orders over link west: ACTIVE, 1 min 7 s',
     '',
-    'topic   partition  source HW  mirror LEO  lag  lag ms  MB/s',
-    'orders          0      1,000       1,000    0       0  0.25',
-    'orders          1      1,001       1,000    1      10  0.25',
-    'orders      all 2      2,001       2,000    1      10  0.50',
+    'topic   partition  source HW  mirror LEO  lag  lag ms      rate',
+    'orders          0      1,000       1,000    0       0  250 KB/s',
+    'orders          1      1,001       1,000    1      10  250 KB/s',
+    'orders      all 2      2,001       2,000    1      10  500 KB/s',
   ])
 })
 
 test('a narrow terminal keeps lag, partition and rate', () => {
   deepStrictEqual(drawMirror(metrics(), { columns: 30, rows: 24, colour: false }), [
-    'mirror orders: ACTIVE, 1:07',
+    'orders: ACTIVE',
     '',
-    'partition  lag  MB/s',
-    '        0    0  0.25',
-    '        1    1  0.25',
-    '    all 2    1  0.50',
+    'partition  lag      rate',
+    '        0    0  250 KB/s',
+    '        1    1  250 KB/s',
+    '    all 2    1  500 KB/s',
   ])
 })
 
@@ -57,10 +57,10 @@ test('what is not known yet is a dash, and a single partition needs no total', (
     { columns: 80, rows: 24, colour: false },
   )
   deepStrictEqual(lines, [
-    'mirror orders over link west: SOURCE_UNAVAILABLE, 1:07',
+    'mirror orders over link west: SOURCE_UNAVAILABLE, 1 min 7 s',
     'no answer',
     '',
-    'topic   partition  source HW  mirror LEO  lag  lag ms  MB/s',
+    'topic   partition  source HW  mirror LEO  lag  lag ms  rate',
     'orders          0          -           -    -       -     -',
   ])
 })
@@ -122,6 +122,6 @@ test('no line is as wide as the terminal, and colours change no character', asyn
 test('a log line has the totals', () => {
   strictEqual(
     mirrorLine(metrics()),
-    '1:07 orders ACTIVE, source HW 2,001, mirror LEO 2,000, lag 1 records (10 ms), 0.50 MB/s',
+    '1 min 7 s orders ACTIVE, source HW 2,001, mirror LEO 2,000, lag 1 records (10 ms), 500 KB/s',
   )
 })

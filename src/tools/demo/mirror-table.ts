@@ -2,8 +2,10 @@
  * Draws the live table of a mirror: figures and the size of the terminal in, lines out. Pure; the live view calls it.
  */
 import { styleText } from 'node:util'
+import { byteText } from '../../core/byte-text.ts'
+import { grouped } from '../../core/counted.ts'
+import { durationText } from '../../core/duration-text.ts'
 import type { MirrorMetrics, PartitionMetrics } from './mirror-meter.ts'
-import { countText, durationText, megabytesText } from './number-text.ts'
 
 /** What the lines are drawn for. */
 export interface Canvas {
@@ -24,6 +26,9 @@ interface Column {
   readonly dispensable: number
 }
 
+const countText = (value: number | null): string => (value === null ? '-' : grouped(value))
+const rateText = (bytes: number | null): string => (bytes === null ? '-' : `${byteText(bytes)}/s`)
+
 const lagStyle = ({ lag }: Row): Style | undefined => (lag === null ? 'dim' : lag === 0 ? 'green' : 'yellow')
 
 const COLUMNS: readonly Column[] = [
@@ -33,7 +38,7 @@ const COLUMNS: readonly Column[] = [
   { heading: 'mirror LEO', text: row => countText(row.mirrorEndOffset), dispensable: 3 },
   { heading: 'lag', text: row => countText(row.lag), style: lagStyle, dispensable: 0 },
   { heading: 'lag ms', text: row => countText(row.lagMs), dispensable: 6 },
-  { heading: 'MB/s', text: row => megabytesText(row.bytesPerSecond), dispensable: 2 },
+  { heading: 'rate', text: row => rateText(row.bytesPerSecond), dispensable: 2 },
 ]
 
 const GAP = '  '
@@ -85,7 +90,7 @@ export function mirrorLine(metrics: MirrorMetrics): string {
   return (
     `${durationText(metrics.elapsedMs)} ${metrics.topic} ${metrics.status}${reason}, source HW ` +
     `${countText(total.sourceHighWatermark)}, mirror LEO ${countText(total.mirrorEndOffset)}, lag ` +
-    `${countText(total.lag)} records${lagMs}, ${megabytesText(total.bytesPerSecond)} MB/s`
+    `${countText(total.lag)} records${lagMs}, ${rateText(total.bytesPerSecond)}`
   )
 }
 

@@ -3,12 +3,14 @@
  * for --once.
  */
 import { join } from 'node:path'
+import { byteText } from '../../core/byte-text.ts'
+import { grouped } from '../../core/counted.ts'
+import { durationText } from '../../core/duration-text.ts'
 import { type BatchFacts, factsByFetch, factsOnDisk, firstDifference } from './compare-logs.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoStage, unexpectedEnd } from './demo-stage.ts'
 import { appendOne, caughtUp, interrupted, stopMirror } from './mirror-steps.ts'
 import type { NodeProcess } from './node-process.ts'
-import { countText, megabytesText, secondsText } from './number-text.ts'
 import { OrderProducer } from './order-producer.ts'
 import { TopicClient } from './topic-client.ts'
 
@@ -30,15 +32,15 @@ export async function playOnce(stage: DemoStage, records: number): Promise<strin
   say(`west (${west.kafka}) and east (${east.kafka}) are ready, data in ${stage.folder}`)
   const play = async () => {
     const { endOffsets, mirroringMs } = await mirrorOrders(stage, { west, east, records })
-    say(`${countText(records)} records written to west and mirrored to east; killing west`)
+    say(`${grouped(records)} records written to west and mirrored to east; killing west`)
     await west.kill()
     await stopMirror(stage, { node: east, link: LINK, topic: TOPIC }, 'failover')
     say('west is down, east has failed over; comparing')
     const metrics = await compare(stage, { west, east, endOffsets, records })
     return (
-      `${countText(records)} records, ${countText(metrics.batches)} batches, ${countText(metrics.bytes)} bytes ` +
-      `mirrored at ${megabytesText((metrics.bytes * 1000) / mirroringMs)} MB/s, ` +
-      `${secondsText(clock.monotonicMs() - startedMs)} s in total: source and mirror are equal`
+      `${grouped(records)} records, ${grouped(metrics.batches)} batches, ${grouped(metrics.bytes)} bytes ` +
+      `mirrored at ${byteText((metrics.bytes * 1000) / mirroringMs)}/s, ` +
+      `${durationText(clock.monotonicMs() - startedMs)} in total: source and mirror are equal`
     )
   }
   return Promise.race([play(), unexpectedEnd(west), unexpectedEnd(east), interrupted(stage.signal)])

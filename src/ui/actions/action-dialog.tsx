@@ -123,7 +123,7 @@ export function ActionDialog({ link, action, topics, isWholeLink, close }: Actio
 const lossesOf = (action: string, rows: readonly AlterRow[]): string[] =>
   rows.flatMap(
     row =>
-      row.loss_code ?? (action === 'promote' && row.warning_codes?.includes('SOURCE_WRITES') ? 'SOURCE_WRITES' : []),
+      row.loss_code ?? (action === 'promote' && row.warning_codes.includes('SOURCE_WRITES') ? 'SOURCE_WRITES' : []),
   )
 
 function RecoveryChoice({ flags }: { readonly flags: Signal<ReadonlySet<MirrorActionOption>> }) {

@@ -7,7 +7,7 @@ import { bodyOf, emptyDraft, isComplete } from './link-draft.ts'
 const lag = (partition: number, value: number | null): AlterRow['mirror_lags'][number] => ({
   ...{ partition, lag: value, last_source_fetch_offset: 1, lag_ms: null, log_start_offset: 0, log_end_offset: 1 },
   ...{ source_high_watermark: null, source_last_stable_offset: null, stable_lag: null, mirrored_bytes: 0 },
-  ...{ partition_state: 'ACTIVE', reason: null },
+  ...{ partition_state: 'ACTIVE', reason: null, last_fetch_time_ms: null },
 })
 
 const row = (change: Partial<AlterRow>): AlterRow => ({
@@ -15,6 +15,7 @@ const row = (change: Partial<AlterRow>): AlterRow => ({
   ...{ error_code: null, error_message: null, mirror_lags: [], messages_truncated: null },
   ...{ partition_level_truncation_data: [], partitions: [], open_transactions: 0, groups_behind: [] },
   ...{ groups_in_use: [], retention_bytes_at_risk: null, overlapping_producer_ids: [], warnings: [] },
+  warning_codes: [],
   group_offsets: [],
   source_last_write_age_ms: null,
   ...change,

@@ -96,7 +96,7 @@ function GroupAges({ rows }: { readonly rows: readonly AlterRow[] }) {
                   group_id: group,
                   topic,
                   age_ms: ageMs,
-                  repeated_records: repeats = null,
+                  repeated_records: repeats,
                   estimated_repeats: more,
                   state,
                   reason,

@@ -1,5 +1,4 @@
 /** What a dry run says, in numbers: the sum first, then topic by topic. Dialogs of actions show it. */
-import { lagOf } from '../../rest/text/health-text.ts'
 import { isNarrow } from '../parts/narrow.ts'
 import { currentLag } from '../text/lag.ts'
 import { byteText, counted, durationText, numberText } from '../text/numbers.ts'
@@ -56,7 +55,9 @@ export function ImpactOfRows({ action, rows }: { readonly action: string; readon
 }
 
 function TopicRow({ row }: { readonly row: AlterRow }) {
-  const behind = currentLag(lagOf(row), impactOf([row]).behindMs)
+  const lags = row.mirror_lags.map(({ lag }) => lag)
+  const total = lags.includes(null) ? null : lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0)
+  const behind = currentLag(total, impactOf([row]).behindMs)
   const ends = row.partitions.map(({ end_offset: end }) => end)
   const end =
     ends.length === 0 || ends.includes(null) ? null : ends.reduce<number>((total, one) => total + (one ?? 0), 0)

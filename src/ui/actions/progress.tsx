@@ -4,7 +4,6 @@
 
 import { findMirrorAction, hasCompleted, hasFailed, RESTART_CLIENTS } from '../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
-import { lagOf } from '../../rest/text/health-text.ts'
 import { call } from '../api/api-client.ts'
 import { linkPath, mirrorPath } from '../api/paths.ts'
 import { useLoaded } from '../parts/loaded.ts'
@@ -71,7 +70,7 @@ export function Progress({ link, action, rows }: ProgressProps) {
 
 function Step({ mirror, isThere }: { readonly mirror: MirrorData | undefined; readonly isThere: boolean }) {
   if (!mirror) return <span class="muted">Loading…</span>
-  const lag = lagOf(mirror)
+  const lag = mirror.total_lag
   return (
     <span class="title-line">
       {!isThere && lag !== null && lag > 0 ? <span class="muted">lag {numberText(lag)}</span> : null}

@@ -19,15 +19,14 @@ test('a group has the sum of its lags, its oldest age and its most urgent state'
   )
 })
 
-test('the lag is unknown if that of a partition is, the node omits it, or no topic is mirrored any more', () => {
+test('the lag is unknown if that of a partition is, or no topic is mirrored any more', () => {
   const rows = [
     offset('partly', { source_lag: 0 }),
     offset('partly', { source_lag: null }),
-    offset('earlier release'),
     offset('promoted', { state: 'STOPPED' }),
   ]
   deepEqual(
     summarizeGroups(rows).map(({ lag }) => lag),
-    [null, null, null],
+    [null, null],
   )
 })

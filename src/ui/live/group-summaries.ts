@@ -28,7 +28,7 @@ export function summarizeGroups(rows: readonly LinkGroupData[]): GroupSummary[] 
   return [...Map.groupBy(rows, row => row.group_id)].map(([group, offsets]) => {
     const worst = offsets.reduce((a, b) => (urgencyOf(b) > urgencyOf(a) ? b : a))
     const mirrored = offsets.filter(({ state }) => state !== 'STOPPED')
-    const lags = mirrored.map(row => row.source_lag ?? null)
+    const lags = mirrored.map(row => row.source_lag)
     const ages = mirrored.map(row => row.age_ms)
     return {
       group,

@@ -5,7 +5,6 @@
 import { effect, signal } from '@preact/signals'
 import type { HealthReason } from '../../rest/schemas/health.ts'
 import type { MirrorData, MirrorDataList } from '../../rest/schemas/mirrors.ts'
-import { lagOf, mirrorHealthOf } from '../../rest/text/health-text.ts'
 import { call } from '../api/api-client.ts'
 import type { HeardEvent } from '../api/event-feed.ts'
 import { linkPath, mirrorPath } from '../api/paths.ts'
@@ -35,9 +34,9 @@ export function rowOf(mirror: MirrorData): MirrorRow {
     source: mirror.source_topic_name,
     status: mirror.mirror_status,
     reason: mirror.reason,
-    healthReasons: mirrorHealthOf(mirror).reasons,
+    healthReasons: mirror.health_reasons,
     partitions: mirror.num_partitions,
-    lag: lagOf(mirror),
+    lag: mirror.total_lag,
     lagMs: mirror.lag_ms,
     catchUp: mirror.catch_up,
     traffic: mirror.produce_traffic,
@@ -112,8 +111,7 @@ export function followMirrors(link: string, failed: (error: unknown) => void): (
   const stopCounting = effect(() => {
     const found = links.value?.find(each => each.link_name === link)
     const count =
-      found &&
-      [found.troubled_mirror_count, ...(found.health_reasons ?? []).map(each => each.code + each.mirror_count)].join()
+      found && [found.troubled_mirror_count, ...found.health_reasons.map(each => each.code + each.mirror_count)].join()
     if (count === troubled) return
     isAll ||= troubled !== undefined
     troubled = count

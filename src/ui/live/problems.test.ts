@@ -13,6 +13,8 @@ const link = (change: Partial<LinkData>): LinkData => ({
   ...{ topic_names: [], link_state: 'ACTIVE', link_error: 'NO_ERROR', link_error_message: null },
   ...{ link_error_time_ms: null, max_lag: null, max_lag_ms: null, mirrored_bytes: 0, mirror_status_counts: [] },
   ...{ troubled_mirror_count: 0, stranded_mirror_count: 0, category_counts: [], tasks: [] },
+  ...{ link_mode: 'DESTINATION', bootstrap_servers: [], mirror_problems: [], catch_up: null },
+  ...{ health: 'HEALTHY', health_reasons: [], mirror_health_counts: [] },
   ...change,
 })
 const failing = (name: string) => ({
@@ -21,7 +23,13 @@ const failing = (name: string) => ({
 })
 
 const reason = (code: string, health: string, topics: readonly string[], message = 'why') => ({
-  ...{ code, health, message, mirror_count: topics.length, summary: healthReasons[code as HealthCode]?.words },
+  ...{
+    code,
+    health,
+    message,
+    mirror_count: topics.length,
+    summary: healthReasons[code as HealthCode]?.words ?? 'new cause',
+  },
   mirrors: topics.map(topic => ({ mirror_topic_name: topic, message })),
 })
 
@@ -57,14 +65,6 @@ test('an active link is green only if it is healthy', () => {
   deepEqual(badge('NOT_REPLICATED', 'UNHEALTHY', ['a']), { value: 'FAILED', text: 'active, unhealthy' })
   deepEqual(badge('STALE_METADATA', 'UNKNOWN', ['a']), { value: 'WARNING', text: 'active, health unknown' })
   deepEqual(badge('TASK_FAILING', 'DEGRADED', []), { value: 'WARNING', text: 'active, degraded' })
-})
-
-test('the errors that a coordinator of an earlier release reports stay visible', () => {
-  const mirror_problems = [{ mirror_topic_name: 'orders', mirror_status: 'ACTIVE', reason: 'the topic is missing' }]
-  for (const change of [{ mirror_problems }, { link_error: 'TIMEOUT_ERROR', link_error_message: 'no answer' }]) {
-    deepEqual(linkStatus(link(change)), { value: 'WARNING', text: 'active, degraded' })
-    equal(problemsOf([link(change)], []).length, 1)
-  }
 })
 
 test('links share a cluster by its id, or by address until they have connected', () => {

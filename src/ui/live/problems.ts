@@ -9,7 +9,7 @@ import type { CutoverSummaryData } from '../../rest/schemas/cutover-status.ts'
 import type { LinkHealthReason } from '../../rest/schemas/health.ts'
 import type { LinkData } from '../../rest/schemas/links.ts'
 import { hasEnded } from '../../rest/text/cutover-text.ts'
-import { isCatchingUp, isProgress, linkHealthOf } from '../../rest/text/health-text.ts'
+import { isCatchingUp, isProgress } from '../../rest/text/health-text.ts'
 import { withoutEffects } from '../../rest/text/protection-text.ts'
 import { healthText, toneOfHealth } from '../text/health.ts'
 import { counted, statusWords } from '../text/numbers.ts'
@@ -51,7 +51,7 @@ export const runningCutover = ({ cutover }: LinkData): CutoverSummaryData | unde
 /** The badge of a link: its state, in the colour of its health. */
 export function linkStatus(link: LinkData): { readonly value: string; readonly text: string } {
   const { link_state: state } = link
-  const [worst] = linkHealthOf(link).reasons
+  const [worst] = link.health_reasons
   if (!worst || (state !== 'ACTIVE' && state !== 'PAUSED')) return { value: state, text: statusWords(state) }
   if (isCatchingUp(link.health_reasons, link.catch_up))
     return { value: 'CATCHING_UP', text: `${statusWords(state)}, catching up` }
@@ -70,7 +70,7 @@ export function linkStatus(link: LinkData): { readonly value: string; readonly t
 
 function linkProblems(link: LinkData): Problem[] {
   const { link_name: name } = link
-  const reasons = withoutEffects(linkHealthOf(link).reasons.filter(reason => !isProgress(reason, link.catch_up)))
+  const reasons = withoutEffects(link.health_reasons.filter(reason => !isProgress(reason, link.catch_up)))
   const errors = (link.tasks ?? [])
     .flatMap(task => task.errors)
     .filter(({ error_code }) => error_code !== 'SUPPRESSED_ERRORS')
@@ -103,7 +103,7 @@ function problemOf(link: LinkData, reason: LinkHealthReason): Problem {
     }
   const href = common.href + (TABS[code] ?? `?status=${code}`)
   if (count === 0) return { ...common, href, title: `Link "${name}": ${statusWords(code)}`, detail: message }
-  const title = `Link "${name}": ${counted(count, 'mirror')} ${reason.summary ?? statusWords(code)}`
+  const title = `Link "${name}": ${counted(count, 'mirror')} ${reason.summary}`
   // A cause that all share is stated once.
   const isShared = count > 1 && reason.mirrors.every(mirror => mirror.message === reason.mirrors[0]?.message)
   if (isShared) return { ...common, href, title, detail: message }

@@ -11,7 +11,7 @@ export interface RemoteCluster {
 export const remoteOf = (link: LinkData): string | null =>
   link.source_cluster_id ?? link.remote_cluster_id ?? link.destination_cluster_id
 
-const addressesOf = (link: LinkData): readonly string[] => link.bootstrap_servers ?? []
+const addressesOf = (link: LinkData): readonly string[] => link.bootstrap_servers
 
 export function remoteClusters(links: readonly LinkData[]): RemoteCluster[] {
   // A link that has never connected has no cluster id, so it is matched by address.

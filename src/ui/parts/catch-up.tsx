@@ -3,14 +3,14 @@
 import type { CatchUp } from '../../rest/schemas/lag.ts'
 import { catchUpText } from '../../rest/text/catch-up-text.ts'
 import { RATE_LIMITS } from '../text/lag.ts'
-import { counted, durationText, numberText } from '../text/numbers.ts'
+import { counted, numberText } from '../text/numbers.ts'
 
 export function CatchUpBar({ catchUp }: { readonly catchUp: CatchUp }) {
   const isStuck = catchUp.state === 'NOT_SHRINKING' || catchUp.state === 'STALLED'
   return (
     <div class={`catch-up live-figure ${isStuck ? 'stuck' : ''}`}>
       <div class="chart-head">
-        <strong>Catch-up: {catchUpText(catchUp, durationText)}</strong>
+        <strong>Catch-up: {catchUpText(catchUp)}</strong>
         <span class="muted">
           {numberText(catchUp.lag)} of {counted(catchUp.peak_lag, 'record')} remaining
         </span>

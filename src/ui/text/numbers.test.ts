@@ -19,18 +19,18 @@ test('large numbers are short in charts', () => {
   equal(shortNumber(3_100_000), '3.1M')
 })
 
-test('bytes and rates go in steps of 1024', () => {
+test('bytes and rates go in steps of 1000, as in the CLI', () => {
   equal(byteText(999), '999 B')
-  equal(byteText(1536), '1.5 KB')
-  equal(byteText(200 * 1024 * 1024), '200 MB')
+  equal(byteText(1536), '1.54 KB')
+  equal(byteText(1e9), '1.00 GB')
   equal(rateText(null), '–')
-  equal(rateText(2048), '2 KB/s')
+  equal(rateText(2048), '2.05 KB/s')
 })
 
-test('lengths of time are told in the largest unit that says enough', () => {
+test('durations have at most two units, as in the CLI', () => {
   equal(durationText(12), '12 ms')
   equal(durationText(4200), '4.2 s')
-  equal(durationText(180_000), '3 min')
+  equal(durationText(200_000), '3 min 20 s')
   equal(durationText(5 * 3_600_000), '5 h')
   equal(durationText(72 * 3_600_000), '3 d')
   equal(durationText(null), '–')

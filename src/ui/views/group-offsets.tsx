@@ -45,7 +45,7 @@ const COLUMNS: readonly GridColumn<LinkGroupData>[] = [
     head: 'Lag at source',
     width: '104px',
     isNumeric: true,
-    sortBy: row => row.source_lag ?? null,
+    sortBy: row => row.source_lag,
     show: row => numberText(row.source_lag),
   },
   {

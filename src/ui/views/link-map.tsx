@@ -54,7 +54,7 @@ function Addresses({ addresses }: { readonly addresses: readonly string[] }) {
 
 function Wire({ link }: { readonly link: LinkData }) {
   const status = linkStatus(link)
-  const direction = DIRECTIONS[link.link_mode ?? ''] ?? 'inbound'
+  const direction = DIRECTIONS[link.link_mode] ?? 'inbound'
   return (
     <div>
       <a class="title-line" href={linkHref(link.link_name)}>

@@ -147,7 +147,7 @@ function Metrics({ link }: { readonly link: LinkData }) {
         <div>
           <dt>{remoteLabel(link)}</dt>
           <dd>{remoteOf(link) === null ? 'not connected yet' : <code>{remoteOf(link)}</code>}</dd>
-          <dd class="note">{link.bootstrap_servers?.join(', ')}</dd>
+          <dd class="note">{link.bootstrap_servers.join(', ')}</dd>
         </div>
         <CopyMetrics link={link} />
       </dl>

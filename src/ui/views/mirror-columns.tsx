@@ -78,7 +78,7 @@ function detailsOf({ catchUp, reason, healthReasons }: MirrorRow, isStated?: (ca
   const cause = healthReasons.find(({ code }) => !(catchUp && (code === 'NOT_CAUGHT_UP' || code === 'LAGGING')))
   return [
     cause ? !isStated?.(cause) && cause.message : reason,
-    catchUp && `Catch-up: ${catchUpText(catchUp, durationText)}`,
+    catchUp && `Catch-up: ${catchUpText(catchUp)}`,
     catchUp?.limited_by && RATE_LIMITS[catchUp.limited_by],
   ]
     .filter(Boolean)

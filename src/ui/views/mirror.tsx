@@ -6,7 +6,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { MirrorData } from '../../rest/schemas/mirrors.ts'
-import { isProgress, lagOf, mirrorHealthOf, reasonText } from '../../rest/text/health-text.ts'
+import { isProgress, reasonText } from '../../rest/text/health-text.ts'
 import { trafficText } from '../../rest/text/traffic-text.ts'
 import { textOf } from '../actions/action-text.ts'
 import { MirrorActions } from '../actions/mirror-actions.tsx'
@@ -101,7 +101,7 @@ export function MirrorView({ link, topic }: { readonly link: string; readonly to
 function Since({ mirror }: { readonly mirror: MirrorData }) {
   return (
     <>
-      <MirrorStatus status={mirror.mirror_status} reasons={mirrorHealthOf(mirror).reasons} catchUp={mirror.catch_up} />
+      <MirrorStatus status={mirror.mirror_status} reasons={mirror.health_reasons} catchUp={mirror.catch_up} />
       <span class="muted">
         since <Moment ms={mirror.state_time_ms} />
       </span>
@@ -118,7 +118,7 @@ function Metrics({ seen, link }: { readonly seen: Seen; readonly link: string })
       <MirrorStranded mirror={mirror} />
       <Reasons mirror={mirror} />
       <SplitTransactions rows={[mirror]} />
-      {mirror.produce_traffic ? <Notice tone="calm">{trafficText(mirror.produce_traffic, durationText)}</Notice> : null}
+      {mirror.produce_traffic ? <Notice tone="calm">{trafficText(mirror.produce_traffic)}</Notice> : null}
       {mirror.catch_up ? (
         <div class="card padded">
           <CatchUpBar catchUp={mirror.catch_up} />
@@ -144,7 +144,7 @@ function seenWith(known: Seen | undefined, mirror: MirrorData): Seen {
 
 /** Stranded records have a section of their own. */
 function Reasons({ mirror }: { readonly mirror: MirrorData }) {
-  const reasons = mirrorHealthOf(mirror).reasons.filter(({ code }) => code !== 'STRANDED_RECORDS')
+  const reasons = mirror.health_reasons.filter(({ code }) => code !== 'STRANDED_RECORDS')
   const { reason, mirror_topic_error: error } = mirror
   const isShown = reason === null || reasons.some(({ message }) => message.includes(reason) || reason.includes(message))
   return (
@@ -201,7 +201,7 @@ function Charts({ mirror }: { readonly mirror: MirrorData }) {
   if (mirror.mirror_status === 'STOPPED') return null
   const samples = mirror.lag_history ?? []
   const timesMs = samples.map(sample => sample.time_ms)
-  const total = lagOf(mirror)
+  const total = mirror.total_lag
   const lag = currentLag(total, mirror.lag_ms)
   return (
     <div class="halves">

@@ -115,7 +115,7 @@ function Attention({
   )
 }
 
-export const remoteLabel = ({ link_mode: mode = 'DESTINATION' }: LinkData): string =>
+export const remoteLabel = ({ link_mode: mode }: LinkData): string =>
   mode === 'DESTINATION' ? 'Source cluster' : 'Remote cluster'
 
 function LinkCard({ link }: { readonly link: LinkData }) {
@@ -193,7 +193,7 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
             </dd>
           )}
           <Sparkline samples={samples} pick={sample => sample.recovery_point_age_ms ?? null} format={durationText} />
-          <dd class="note">{recoveryNotes(link.recovery_point, durationText).join('; ')}</dd>
+          <dd class="note">{recoveryNotes(link.recovery_point).join('; ')}</dd>
         </div>
       ) : null}
     </>
@@ -203,9 +203,9 @@ export function CopyMetrics({ link }: { readonly link: LinkData }) {
 /** How many mirrors are how, as a bar and in words. */
 export function MirrorCounts({ link }: { readonly link: LinkData }) {
   const active = link.mirror_status_counts.find(({ mirror_status: status }) => status === 'ACTIVE')?.count ?? 0
-  // Only an active mirror can be healthy. Earlier releases report no health.
-  const healthy = link.mirror_health_counts?.find(({ health }) => health === 'HEALTHY')?.count ?? 0
-  const degraded = link.mirror_health_counts ? active - healthy : link.troubled_mirror_count
+  // Only an active mirror can be healthy.
+  const healthy = link.mirror_health_counts.find(({ health }) => health === 'HEALTHY')?.count ?? 0
+  const degraded = active - healthy
   const counts = [
     ...link.mirror_status_counts.map(({ mirror_status: status, count }) => ({
       status,

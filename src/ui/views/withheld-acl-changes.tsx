@@ -7,7 +7,8 @@ const SHOWN_MAX = 100
 
 interface Props {
   readonly link: string
-  readonly changes: LinkAclDataList['withheld_changes']
+  /** Undefined until the list has loaded. */
+  readonly changes: LinkAclDataList['withheld_changes'] | undefined
 }
 
 export function WithheldAclChanges({ link, changes }: Props) {

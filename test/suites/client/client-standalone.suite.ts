@@ -235,7 +235,7 @@ test('two nodes mirror transactions from a start offset, one is killed, and the 
   await run('mirror create orders --link west --config compression.type=zstd')
   match(await run('export'), /topic: orders\s+configs:\s+compression.type: zstd\n/)
   // Until then, consumers would read the fillers below the start offset.
-  await eventually(async () => match(await run('mirror describe orders --link west'), / 0 +0 +12\n/))
+  await eventually(async () => match(await run('mirror describe orders --link west'), / 0 +0 +12 +\S.*\n/))
   await read(destination, { topic: 'orders', count: 13, readUncommitted: false })
   await rejects(first.rest.call('PATCH', '/topics/orders', { partitions_count: 5 }), /mirror/)
 

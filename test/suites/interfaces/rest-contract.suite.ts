@@ -221,6 +221,7 @@ test('our own additions: groups, ACLs and history of a link, preflight, tasks, r
   await read(`${L}/groups`, own.linkGroupList)
   await read(`${L}/unselected-groups`, own.groupSelection)
   await read(`${L}/acls`, own.linkAclList)
+  await read(`${L}/deleted-acls`, own.deletedAcls)
   await send({ method: 'POST', path: `${L}/acls:restore`, body: { data: [] } }, 200, own.restoredAcls)
   await read(`${L}/subjects`, own.linkSubjectList)
   await read(`${L}/mirrors/orders/history`, own.historyList)

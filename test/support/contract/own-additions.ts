@@ -47,6 +47,8 @@ export const linkAclList = listOf(
   item('KafkaLinkAclData', { principal: filled, operation: filled }),
 )
 
+export const deletedAcls = fields({ data: many(fields({ principal: filled, deleted_time_ms: whole })) })
+
 export const restoredAcls = fields({ data: many(fields({ principal: filled, operation: filled })) })
 
 export const linkSubjectList = listOf(

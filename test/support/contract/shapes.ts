@@ -42,5 +42,5 @@ export const listOf = (kind: string, of: Shape): Shape =>
 export const errorWith = (code: number, message?: string): Shape =>
   fields(
     { error_code: { const: code }, message: message === undefined ? text : { type: 'string', pattern: message } },
-    { hint: text },
+    { hint: text, error_name: text },
   )

@@ -26,7 +26,7 @@ export const linkInvocations = (bootstrap: string, clusterId: string): readonly 
       `link create west ${there} --dry-run`,
       /^\[DRY RUN\] Created cluster link "west" with configs:\n"bootstrap/,
     ),
-    invocation('link describe west', /^Error: cluster link "west" not found\n$/, { status: 1 }),
+    invocation('link describe west', /^Error: The cluster link doesn't exist: 'west'\.\n$/, { status: 1 }),
     invocation(
       `link create west ${there} --source-cluster ${clusterId} --config metadata.max.age.ms=1000`,
       /^Created cluster link "west" with configs:\n"bootstrap.servers"=".*"\n"link.mode"="DESTINATION"\n"metadata/,
@@ -52,11 +52,15 @@ export const mirrorInvocations: readonly Invocation[] = [
   invocation('mirror create payments --link west --replication-factor 1', /^Created/),
   invocation('mirror create copy.returns --source-topic returns --link copies', /^Created/),
   invocation('mirror create orders --link west', /^Error: .*already exists/, { status: 1 }),
-  invocation('mirror list --link copies', /copies +copy\.returns +returns +ACTIVE/),
+  invocation('mirror list --link copies', /copies +copy\.returns +ACTIVE.* returns\n/),
   invocation('mirror list --mirror-status stopped', /^No mirror topics\.\n$/),
-  invocation('mirror describe orders --link west', /orders +orders +ACTIVE +NO_ERROR +\d+ +1 +0 +\d+\n/, {
-    later: true,
-  }),
+  invocation(
+    'mirror describe orders --link west',
+    /orders +orders +ACTIVE +NO_ERROR +[\d-]+ [\d:]+ +1 +0 +\d+ +[\d.]+ m?s\n/,
+    {
+      later: true,
+    },
+  ),
   invocation('explain orders --mirror --link west', /Condition/),
   invocation('mirror pause orders nothing --link west', /^Error: 1 of 2 topics was refused\n$/, { status: 3 }),
   invocation('mirror history orders --link west', /PAUSED +ACTIVE +pause/),
@@ -126,7 +130,7 @@ export const otherInvocations: readonly Invocation[] = [
   invocation('link delete copies --fail-over-mirrors --force', /failed over: copy\.returns/),
   invocation(
     'link delete west nothing',
-    /Error: cluster link "nothing" not found\nError: 1 of 2 links were not deleted\n$/,
+    /Error: The cluster link doesn't exist: 'nothing'\.\nError: 1 of 2 links were not deleted\n$/,
     {
       status: 3,
     },

@@ -1,7 +1,7 @@
 /** Creates and grows the mirror topics of client mode. */
 
 import type { ApiError } from '../../../broker/metadata/api-error.ts'
-import { explained } from '../../../broker/metadata/missing-permission.ts'
+import { explained, isRefusal } from '../../../broker/metadata/missing-permission.ts'
 import { messageOf } from '../../../core/errors.ts'
 import { type Uuid, ZERO_UUID } from '../../../core/uuid.ts'
 import { VALIDATION_TOPIC } from '../../../core/vocabulary/validation-topic.ts'
@@ -158,4 +158,5 @@ const failureOf = ({ errorCode, errorMessage }: ApiError): Failure => ({
   ok: false,
   reason: creationFailures.get(errorCode) ?? 'failed',
   message: errorMessage ?? errorName(errorCode),
+  ...(isRefusal(errorCode) && { isDenied: true }),
 })

@@ -23,7 +23,7 @@ const UNKNOWN =
 export const listAcls: CommandAction<{ link: string; withheld?: boolean }> = async (context, _args, options) => {
   const { data, withheld_changes: changes } = await context.rest.get<LinkAclDataList>(`${linkPath(options.link)}/acls`)
   if (options.withheld) {
-    if (!changes) throw new Error(changes === null ? UNKNOWN : 'this node does not withhold ACL changes; upgrade it')
+    if (changes === null) throw new Error(UNKNOWN)
     return context.format === 'human' ? printWithheld(context, changes) : printData(context, changes)
   }
   printRows(context, data, { columns: ACL_COLUMNS, empty: 'No ACLs.' })

@@ -1,7 +1,7 @@
 /** `lockstep acl restore` */
 
 import { linkPath } from '../../../admin/resource-paths.ts'
-import type { AclEntry, DeletedLinkAcl, LinkAclDataList, RestoredAcls } from '../../../rest/schemas/acls.ts'
+import type { AclEntry, DeletedLinkAcl, DeletedLinkAcls, RestoredAcls } from '../../../rest/schemas/acls.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { confirm } from '../../context.ts'
 import { lengthOfTime } from '../../number-option.ts'
@@ -32,8 +32,7 @@ const ACLS_PER_REQUEST = 1000
 export const restoreAcls: CommandAction<Options> = async (context, _args, options) => {
   const { link, principal, since } = options
   const fromMs = since === undefined ? 0 : Date.now() - lengthOfTime('--since', since)
-  const { deleted_acls: deleted } = await context.rest.get<LinkAclDataList>(`${linkPath(link)}/acls`)
-  if (!deleted) throw new Error('this node does not keep deleted ACLs; upgrade it')
+  const { data: deleted } = await context.rest.get<DeletedLinkAcls>(`${linkPath(link)}/deleted-acls`)
   const chosen = deleted.filter(row => row.deleted_time_ms >= fromMs && (principal ?? row.principal) === row.principal)
   const selects = options.all === true || principal !== undefined || since !== undefined
   if (!selects || options.dryRun || chosen.length === 0) {

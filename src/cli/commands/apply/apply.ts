@@ -71,10 +71,7 @@ export const applyLinks: CommandAction<Options> = async (context, _args, options
     throw new Error(problemList('the file cannot be applied, and nothing was changed:', blockers))
 
   if (context.format === 'human')
-    for (const change of changes)
-      context.terminal.out(
-        `${linesOf(change, context.terminal.outIsScreen ? context.terminal.columns() : undefined).join('\n')}\n`,
-      )
+    for (const change of changes) context.terminal.out(`${linesOf(change, context.terminal.columns()).join('\n')}\n`)
   if (!isDry) await execute(context.admin, plans, timeoutMs)
   const failures = plans.flatMap(plan => plan.failures)
   const ofPlans = plans.flatMap(plan => [...plan.warnings, ...(plan.setOutcomes ?? [])])
@@ -126,21 +123,19 @@ function titleOf({ action, link_name: link, mirror_topic_name: topic }: Change):
   )
 }
 
-/** Without `columns`, the lines go to a script, which gets filters as JSON. */
-function linesOf(change: Change, columns: number | undefined): string[] {
+function linesOf(change: Change, columns: number): string[] {
   const sign = change.action === 'create' ? '+' : change.action === 'delete' ? '-' : '~'
   return [printableLine(`${sign} ${titleOf(change)}`), ...change.configs.flatMap(one => configLines(one, columns))]
 }
 
 const INDENT = ' '.repeat(8)
 
-function configLines({ name, from, to }: ConfigChange, columns: number | undefined): string[] {
+function configLines({ name, from, to }: ConfigChange, columns: number): string[] {
   const [before, after] = [from, to].map(value => (value === null ? undefined : filterText(name, value)))
   const line = (sign: string, value: string | null, filters: string | undefined): string[] => {
     if (value === null) return []
     // Filters that differ only in their spelling would look unchanged.
-    if (columns === undefined || filters === undefined || before === after)
-      return [printableLine(`    ${sign} ${name}=${value}`)]
+    if (filters === undefined || before === after) return [printableLine(`    ${sign} ${name}=${value}`)]
     const text = wrapText(printableLine(`${name}: ${filters}`), Math.max(1, columns - INDENT.length))
     return [`    ${sign} ${text.replaceAll('\n', `\n${INDENT}`)}`]
   }

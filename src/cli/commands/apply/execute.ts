@@ -163,7 +163,7 @@ async function createMirror(
 ): Promise<void> {
   const link = plan.declared.name
   try {
-    const { warnings, warning_codes: codes = [] } = await admin.createMirror(link, declared.topic, declared)
+    const { warnings, warning_codes: codes } = await admin.createMirror(link, declared.topic, declared)
     for (const [index, text] of warnings.entries()) noteWarning(plan, text, codes[index])
   } catch (error) {
     // Auto-creation or a concurrent apply may have been faster.

@@ -215,9 +215,6 @@ async function checkDefinition(
 ): Promise<void> {
   const { name, configs, mirrors: declared } = plan.declared
   const added = declared.filter(mirror => keepsMirroring(mirror) && !mirrors.has(mirror.topic))
-  // Nodes of earlier releases refuse the field, so it is sent only where it can change the result.
-  const mayReuse = (deleted: string): boolean => added.some(({ topic }) => deleted.endsWith(topic))
-  const relevant = [...deletedTopics].filter(topic => configs[AUTO_CREATE]?.toLowerCase() === 'true' || mayReuse(topic))
   const retained = declared.filter(keepsMirroring).flatMap(({ topic, configs: own }) => {
     const mirror = mirrors.get(topic)
     return mirror?.retention && RETENTION_KEYS.some(key => key in own)
@@ -225,16 +222,16 @@ async function checkDefinition(
       : []
   })
   const body = {
-    mirror_configs: retained.length > 0 ? retained : undefined,
+    mirror_configs: retained,
     ...linkBody({ configs }),
     new_mirrors: added.map(mirror => mirrorBody(mirror.topic, mirror)),
-    deleted_topics: relevant.length > 0 ? relevant : undefined,
+    deleted_topics: [...deletedTopics],
   }
   const checked = await admin.rest.post<CheckedDefinitionData>(`${linkPath(name)}/definition:check`, { body })
   plan.configs = checked.configs
   plan.problems.push(...added.flatMap((mirror, index) => located(mirror, checked.mirror_errors[index] ?? '')))
   plan.previews = checked
-  const { conflicting_topics: conflicts = [] } = checked
+  const { conflicting_topics: conflicts } = checked
   if (conflicts === null)
     plan.warnings.push(`The source of link "${name}" could not be listed, so some topics may lack a mirror.`)
   else if (conflicts.length > 0)
@@ -266,7 +263,7 @@ async function planLinkConfigs(
   plan.link = { action: existing ? 'update' : 'create', configs }
   const predecessor = freedPrefixes.get(prefixOf(plan))
   if (!existing && predecessor !== undefined) plan.predecessor = predecessor
-  const { warnings, warning_codes: codes = [] } = existing
+  const { warnings, warning_codes: codes } = existing
     ? await admin.alterLinkConfigs(name, updatesOf(configs), { validateOnly: true })
     : await admin.createLink(name, { ...creationOf(plan), configs: withFreePrefix(plan), validateOnly: true })
   for (const [index, warning] of warnings.entries())

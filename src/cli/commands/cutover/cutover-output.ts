@@ -17,7 +17,7 @@ const GRANTING =
 
 const findingText = ({ subject, message }: Finding): string => `${subject}: ${message}`
 
-/** A screen omits the INFO findings, among which a warning would be lost. Piped output keeps them for scripts. */
+/** A screen omits the INFO findings, among which a warning would be lost. Piped output is complete. */
 export function printReadiness(
   context: CommandContext,
   { kind: _, metadata: __, ...report }: ReadinessData,

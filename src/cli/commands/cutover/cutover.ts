@@ -267,8 +267,7 @@ function bodyOf(topics: readonly string[], options: Options): CutoverOptions {
     blockWrites: options.blockWrites,
     strict: options.strict === true,
     sourceAllowsEveryone: allows === undefined ? undefined : allows === 'true',
-    // A node of an earlier release refuses the field.
-    allowLockout: options.allowLockout || undefined,
+    allowLockout: options.allowLockout,
     accept: options.accept,
     maxLagMs: optionalMs('--max-lag', maxLag),
     quietPeriodMs: optionalMs('--quiet-period', quietPeriod),

@@ -1,9 +1,7 @@
 /** `lockstep cutover --status`: prints a link's last cutover and, after a success, its groups. It changes nothing. */
 
-import { RestFailure } from '../../../admin/rest-failure.ts'
 import { durationText } from '../../../core/duration-text.ts'
 import type { CutoverData } from '../../../rest/schemas/cutover.ts'
-import type { CutoverGroupData } from '../../../rest/schemas/cutover-status.ts'
 import { blockText, hasEnded, resumedText } from '../../../rest/text/cutover-text.ts'
 import type { CommandContext } from '../../context.ts'
 import { printData, printFacts, printRows, printWarnings } from '../../output.ts'
@@ -13,7 +11,7 @@ const NAMES_SHOWN = 20
 
 export async function printStatus(context: CommandContext, link: string): Promise<void> {
   const { kind: _, metadata: __, ...cutover } = await context.admin.describeCutover(link)
-  const groups = cutover.state === 'COMPLETED' ? await groupsOf(context, link) : undefined
+  const groups = cutover.state === 'COMPLETED' ? await context.admin.listCutoverGroups(link) : undefined
   if (context.format !== 'human') {
     const rows = groups?.map(({ group_id, resumed, has_members, lag, problem }) => ({
       group_id,
@@ -40,16 +38,6 @@ export async function printStatus(context: CommandContext, link: string): Promis
   printWarnings(context, [...cutover.warnings, ...unread])
 }
 
-/** Undefined if the link coordinator runs an earlier release. */
-async function groupsOf({ admin }: CommandContext, link: string): Promise<CutoverGroupData[] | undefined> {
-  try {
-    return await admin.listCutoverGroups(link)
-  } catch (error) {
-    if (error instanceof RestFailure && error.status === 404) return undefined
-    throw error
-  }
-}
-
 function factsOf(cutover: Omit<CutoverData, 'kind' | 'metadata'>): [string, string][] {
   const { state, deadline_ms: deadlineMs, stranded_records: stranded, time_without_writers_ms: gapMs } = cutover
   const isRunning = !hasEnded(cutover)
@@ -57,9 +45,9 @@ function factsOf(cutover: Omit<CutoverData, 'kind' | 'metadata'>): [string, stri
     ['State', state],
     ['Topics', namesText(cutover.topics.map(topic => topic.mirror_topic_name))],
     ['Write Block', blockText(cutover) || 'none'],
-    ['Blocked Topics', namesText(cutover.blocked_topics ?? [])],
+    ['Blocked Topics', namesText(cutover.blocked_topics)],
     ['Started', `${dateText(cutover.start_time_ms)} UTC`],
-    ['Deadline', isRunning && state !== 'ROLLING_BACK' && deadlineMs !== undefined && `${dateText(deadlineMs)} UTC`],
+    ['Deadline', isRunning && state !== 'ROLLING_BACK' && `${dateText(deadlineMs)} UTC`],
     ['Waiting Because', isRunning && cutover.waiting_for],
     ['Rollback Cause', cutover.rollback_reason],
     ['Time Without Writers', gapMs !== null && durationText(gapMs)],

@@ -160,7 +160,7 @@ export class Canary {
   }
 }
 
-function hasCaughtUp({ mirror_status: status, health, health_reasons: reasons = [], reason }: MirrorData): boolean {
+function hasCaughtUp({ mirror_status: status, health, health_reasons: reasons, reason }: MirrorData): boolean {
   if (status === 'FAILED' || status === 'LINK_FAILED') throw new Error(`The clone has failed: ${reason}`)
   return (health === 'HEALTHY' || health === 'DEGRADED') && !reasons.some(({ code }) => COPYING.includes(code))
 }

@@ -52,16 +52,13 @@ export function judgeMirrors(link: LinkData, mirrors: readonly MirrorData[], nod
     code === 'LAGGING' && !hasObjective
       ? 'FAILED'
       : (healthReasons[code as HealthCode]?.drill ?? OF_HEALTH[health] ?? 'UNKNOWN')
-  const ofMirrors = mirrors.flatMap(
-    ({ mirror_topic_name: topic, mirror_status: state, health, health_reasons = [] }) => [
-      ...(state === 'ACTIVE' ? [] : [found('FAILED', `The mirror is ${state}.`, { topics: [topic] })]),
-      ...(health ? [] : [found('UNKNOWN', 'The link coordinator reports no health. Upgrade it.', { topics: [topic] })]),
-      ...health_reasons.map(({ code, health: level, message }) =>
-        found(statusOf(code, level), message, { code, topics: [topic] }),
-      ),
-    ],
-  )
-  const ofLink = (link.health_reasons ?? [])
+  const ofMirrors = mirrors.flatMap(({ mirror_topic_name: topic, mirror_status: state, health_reasons }) => [
+    ...(state === 'ACTIVE' ? [] : [found('FAILED', `The mirror is ${state}.`, { topics: [topic] })]),
+    ...health_reasons.map(({ code, health: level, message }) =>
+      found(statusOf(code, level), message, { code, topics: [topic] }),
+    ),
+  ])
+  const ofLink = link.health_reasons
     .filter(
       ({ code }) =>
         code !== 'RECOVERY_POINT_TOO_OLD' &&
@@ -172,7 +169,7 @@ export function judgeDryRun(topics: readonly string[], rows: readonly AlterRow[]
         ),
     ],
     notTested:
-      mode === 'CLIENT' && rows.some(row => row.warning_codes?.includes('STATE_NOT_REWOUND'))
+      mode === 'CLIENT' && rows.some(row => row.warning_codes.includes('STATE_NOT_REWOUND'))
         ? ['The state of Kafka Streams applications is not rewound, so they may lack output after a disaster.']
         : [],
   }
@@ -188,13 +185,13 @@ export function rowFindings(row: AlterRow): DrillFinding[] {
       ...(blocker === null ? [] : [one('FAILED', `The failover would wait for: ${blocker}`)]),
       ...(lag === null ? [one('UNKNOWN', 'The lag is unknown, and so are the lost records.')] : []),
     ]),
-    ...(row.warnings ?? []).flatMap((message, index) => {
-      const code = row.warning_codes?.[index]
+    ...row.warnings.flatMap((message, index) => {
+      const code = row.warning_codes[index]
       if (code === undefined) return one('UNKNOWN', message)
       const { scope = 'topic', drill = 'WARNING' } = warningRowOf(code) ?? {}
       return scope === 'topic' ? one(drill, message, code) : []
     }),
-    ...(row.group_offsets ?? []).flatMap(({ group_id: group, state, reason }) => {
+    ...row.group_offsets.flatMap(({ group_id: group, state, reason }) => {
       const status = OF_GROUP_STATES[state] ?? 'FAILED'
       return status === 'INFO' ? [] : one(status, `Group "${group}" is ${state}${reason ? `: ${reason}` : ''}`, state)
     }),
@@ -218,7 +215,7 @@ export function costOf(link: LinkData, topics: readonly string[], rows: readonly
   if (rows.length < topics.length || rows.some(row => row.error_code)) return null
   const { lost, repeated } = failoverSummary(rows)
   const lags = rows.flatMap(row => row.partitions).map(({ last_known_lag: lag }) => lag)
-  const outdated = rows.flatMap(row => (row.warning_codes?.includes('LAG_OUTDATED') ? row.mirror_topic_name : []))
+  const outdated = rows.flatMap(row => (row.warning_codes.includes('LAG_OUTDATED') ? row.mirror_topic_name : []))
   const isOutdated = outdated.length > 0
   const ageMs = link.recovery_point?.age_ms ?? null
   // The dry run counts on a final offset sync, which a lost source does not allow.
@@ -259,7 +256,7 @@ export function judgeRecords(verification: VerificationData, sample: number): Ou
 
 export function judgeComparison(link: LinkData, { findings }: VerificationData): Outcome {
   const syncsGroups = !isOff(link, 'ConsumerOffsetSync')
-  const statusOf = ({ status, subject, code, uncertain }: NonNullable<typeof findings>[number]): FindingStatus => {
+  const statusOf = ({ status, subject, code, uncertain }: (typeof findings)[number]): FindingStatus => {
     if (status === 'FAILED') return status
     if (status === 'INFO') return code === 'ACCESS_UNKNOWN' && !isOptional(subject) ? 'NOT_TESTED' : status
     // No producer or consumer needs an ACL on the cluster.
@@ -268,7 +265,7 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
       : (warningRowOf(code)?.drill ?? 'WARNING')
   }
   const isRead = (what: OptionalSubject): boolean =>
-    !findings?.some(({ code, subject }) => code === 'ACCESS_UNKNOWN' && subject === what)
+    !findings.some(({ code, subject }) => code === 'ACCESS_UNKNOWN' && subject === what)
   const compared = [
     'Log start offsets',
     syncsGroups && 'groups',
@@ -279,16 +276,14 @@ export function judgeComparison(link: LinkData, { findings }: VerificationData):
   return {
     summary: enumerated(compared),
     findings: [
-      ...(findings?.map(each => ({
+      ...findings.map(each => ({
         ...found(statusOf(each), `${each.subject}: ${each.message}`, { code: each.code ?? 'CLUSTERS_DIFFER' }),
         ...(each.commands && { commands: each.commands }),
-      })) ?? [found('UNKNOWN', 'The link coordinator does not compare the clusters. Upgrade it.')]),
+      })),
       ...(syncsGroups ? [] : [found('WARNING', 'The link syncs no groups, so consumers would lose their positions.')]),
     ],
     notTested: [
-      ...(findings ?? []).flatMap(({ status, subject, message }) =>
-        status === 'INFO' && isOptional(subject) ? message : [],
-      ),
+      ...findings.flatMap(({ status, subject, message }) => (status === 'INFO' && isOptional(subject) ? message : [])),
       ...(isOff(link, 'SchemaSync') ? ['The link syncs no schemas, so no schema registry was checked.'] : []),
     ],
   }

@@ -180,7 +180,7 @@ function readSettled({ admin, link: name, signal }: DrillRequest): Promise<{ lin
     }),
     ({ link, mirrors }) =>
       link.link_error === 'NO_ERROR' &&
-      [link, ...mirrors].some(({ health_reasons: all }) => all?.some(({ code }) => OF_NEW_LEADER.includes(code))),
+      [link, ...mirrors].some(({ health_reasons: all }) => all.some(({ code }) => OF_NEW_LEADER.includes(code))),
   )
 }
 

@@ -24,7 +24,7 @@ const COLUMNS: readonly Column<LinkGroupData>[] = [
     heading: 'Clamped',
     key: 'clamped',
     value: row => row.clamped,
-    onScreen: { text: row => (row.clamped ? 'yes' : '') },
+    text: row => (row.clamped ? 'yes' : ''),
   },
   { heading: 'State', key: 'state', value: row => row.state },
   { heading: 'Reason', key: 'reason', fit: 'note', value: row => row.reason },

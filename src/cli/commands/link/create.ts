@@ -20,18 +20,18 @@ export const createLink: CommandAction<Options> = async (context, [name = ''], o
     lines: [
       `${isDry ? '[DRY RUN] ' : ''}Created cluster link "${name}" with configs:`,
       ...shown.map(([key, value]) => {
-        const filters = context.terminal.outIsScreen ? filterText(key, value) : undefined
+        const filters = filterText(key, value)
         return filters === undefined ? `"${key}"="${value}"` : `"${key}": ${filters}`
       }),
       ...(isDry ? ['[DRY RUN] Nothing was changed.'] : []),
     ],
     data: {
       link_name: name,
-      ...(report?.cluster_link_id === undefined || isDry ? {} : { link_id: report.cluster_link_id }),
+      ...(report.cluster_link_id === undefined || isDry ? {} : { link_id: report.cluster_link_id }),
       dry_run: isDry,
       configs: Object.fromEntries(shown),
     },
-    warnings: report?.warnings,
-    codes: report?.warning_codes,
+    warnings: report.warnings,
+    codes: report.warning_codes,
   })
 }

@@ -23,7 +23,7 @@ const FOR_PEOPLE: readonly Column<{ link: LinkData }>[] = [
   {
     heading: 'Bootstrap Servers',
     key: 'bootstrap_servers',
-    value: row => row.link.bootstrap_servers?.join(', ') ?? 'unknown',
+    value: row => row.link.bootstrap_servers.join(', '),
   },
   { heading: 'Max Lag', key: 'max_lag', value: row => orUnknown(row.link.max_lag, lag => counted(lag, 'record')) },
   {
@@ -38,7 +38,7 @@ const FOR_PEOPLE: readonly Column<{ link: LinkData }>[] = [
 const WITH_ROWS = ['CUTOVER_IN_PROGRESS', 'NO_CONSISTENT_CUT', 'CUT_STALLED']
 
 function ageText(point: RecoveryPointData): string {
-  const notes = recoveryNotes(point, durationText)
+  const notes = recoveryNotes(point)
   return orUnknown(point.age_ms, durationText) + (notes.length > 0 ? ` (${notes.join('; ')})` : '')
 }
 
@@ -58,8 +58,7 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
       columns.push({
         heading: 'Consistency Set',
         key: '',
-        value: () =>
-          `${set.name}: ${context.terminal.outIsScreen && isStalled(set) ? 'STALLED' : set.state} (${setDetails(set)})`,
+        value: () => `${set.name}: ${isStalled(set) ? 'STALLED' : set.state} (${setDetails(set)})`,
       })
   else if (sets) columns.push({ heading: 'Consistency Sets', key: 'consistency_sets', value: () => sets })
   if (catchUp)
@@ -67,8 +66,8 @@ export const describeLink: CommandAction = async (context, [name = '']) => {
   if (cutover) columns.push({ heading: 'Cutover', key: 'cutover', value: () => cutover, text: () => cutover.message })
   printOne(context, { link, topic: undefined }, columns)
   // The cutover, the sets and the catch-up have rows of their own.
-  const reasons = link.health_reasons?.filter(
+  const reasons = link.health_reasons.filter(
     reason => !WITH_ROWS.includes(reason.code) && !(catchUp && isProgress(reason, catchUp)),
   )
-  warnOfLinkProblems(context, reasons ? { ...link, health_reasons: reasons } : link)
+  warnOfLinkProblems(context, { ...link, health_reasons: reasons })
 }

@@ -1,7 +1,7 @@
 /** `lockstep link list` */
 
 import type { LinkData } from '../../../rest/schemas/links.ts'
-import { isCatchingUp, linkHealthOf } from '../../../rest/text/health-text.ts'
+import { isCatchingUp } from '../../../rest/text/health-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
 import { type Column, printRows } from '../../output.ts'
@@ -52,7 +52,7 @@ export const linkColumns: readonly Column<Row>[] = [
     fit: 'note',
     value: row => row.link.link_error,
     optional: true,
-    onScreen: { text: ({ link }) => (link.link_error === 'NO_ERROR' ? '' : link.link_error) },
+    text: ({ link }) => (link.link_error === 'NO_ERROR' ? '' : link.link_error),
   },
   {
     heading: 'Error Message',
@@ -66,14 +66,8 @@ export const linkColumns: readonly Column<Row>[] = [
 const HEALTH: Column<Row> = {
   heading: 'Health',
   key: 'health',
-  value: row => linkHealthOf(row.link).health,
-  optional: true,
-}
-
-const SCREEN_HEALTH: Column<Row> = {
-  ...HEALTH,
-  text: ({ link }) =>
-    isCatchingUp(link.health_reasons, link.catch_up) ? 'CATCHING UP' : (linkHealthOf(link).health ?? ''),
+  value: row => row.link.health,
+  text: ({ link }) => (isCatchingUp(link.health_reasons, link.catch_up) ? 'CATCHING UP' : link.health),
 }
 
 /** Each row gets a copy, because YAML would print a shared object as an alias. */
@@ -81,12 +75,11 @@ const REASONS: Column<Row> = {
   heading: 'Reasons',
   key: 'health_reasons',
   value: row => structuredClone(row.link.health_reasons),
-  optional: true,
 }
 
 /** People get the reasons as warnings. */
-export const healthColumns = ({ format, terminal }: CommandContext): Column<Row>[] =>
-  format === 'human' ? [terminal.outIsScreen ? SCREEN_HEALTH : HEALTH] : [HEALTH, REASONS]
+export const healthColumns = ({ format }: CommandContext): Column<Row>[] =>
+  format === 'human' ? [HEALTH] : [HEALTH, REASONS]
 
 export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (context, _args, options) => {
   const links = await context.admin.listLinks()
@@ -97,7 +90,7 @@ export const listLinks: CommandAction<{ includeTopics?: boolean }> = async (cont
   const columns = withTopics ? [...linkColumns.slice(0, 2), TOPIC, ...linkColumns.slice(2)] : linkColumns
   const empty = links.length === 0 ? 'No cluster links.' : 'No cluster link has mirror topics.'
   // One more column does not fit into 80 characters, so healthy links do without.
-  const showsHealth = context.format !== 'human' || links.some(link => linkHealthOf(link).reasons.length > 0)
+  const showsHealth = context.format !== 'human' || links.some(link => link.health_reasons.length > 0)
   printRows(context, rows, { columns: showsHealth ? [...columns, ...healthColumns(context)] : columns, empty })
   for (const link of links) warnOfLinkProblems(context, link)
 }

@@ -113,7 +113,7 @@ function notesOf(result: readonly AlterRow[], isDry: boolean): string[] {
 
 /** Each warning once. It names its topics, unless it does so itself or applies to all of them. */
 export function warningsOf(rows: readonly AlterRow[]): string[] {
-  const all = rows.flatMap(row => (row.warnings ?? []).map(text => ({ topic: row.mirror_topic_name, text })))
+  const all = rows.flatMap(row => row.warnings.map(text => ({ topic: row.mirror_topic_name, text })))
   return [...Map.groupBy(all, ({ text }) => text)].map(([text, same]) => {
     const topics = [...new Set(same.map(({ topic }) => topic))]
     const isClear = topics.length === rows.length || topics.every(topic => text.split(/[^\w.-]+/).includes(topic))

@@ -97,7 +97,7 @@ async function confirmAction(
   const warnings = new Set([
     ...sets,
     ...dryRunWarnings(preview).map(asSentence),
-    ...preview.flatMap(row => row.warnings ?? []),
+    ...preview.flatMap(row => row.warnings),
   ])
   const impact = prompt(preview, options).filter(Boolean).join(' ')
   const question = [impact, ...warnings, 'Continue?'].join(warnings.size > 0 ? '\n' : ' ')

@@ -23,7 +23,7 @@ export const createMirror: CommandAction<Options> = async (context, [topic = '']
     validateOnly: dryRun,
   })
   const report = await locating(origins, request)
-  const created = report?.mirror_topic_name ?? topic
+  const created = report.mirror_topic_name ?? topic
   printReport(context, {
     lines: [
       dryRun
@@ -36,7 +36,7 @@ export const createMirror: CommandAction<Options> = async (context, [topic = '']
       source_topic_name: sourceTopic ?? topic,
       ...(dryRun && { dry_run: true }),
     },
-    warnings: report?.warnings,
-    codes: report?.warning_codes,
+    warnings: report.warnings,
+    codes: report.warning_codes,
   })
 }

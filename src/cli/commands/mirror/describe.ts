@@ -3,12 +3,12 @@
 import { durationText } from '../../../core/duration-text.ts'
 import { CHOOSE_STANDBY, RETRIED_RECORDS } from '../../../core/vocabulary/mirror-actions.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
-import { isCatchingUp, mirrorHealthOf, reasonText } from '../../../rest/text/health-text.ts'
+import { isCatchingUp, reasonText } from '../../../rest/text/health-text.ts'
 import { trafficText } from '../../../rest/text/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import { type Column, printFacts, printRows, printText } from '../../output.ts'
 import { catchUpDetails, counted, dateText, grouped } from '../../words.ts'
-import { warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
+import { warnOfUnfenced } from '../mirror-warnings.ts'
 import { lagText } from './list.ts'
 import { printSplitTransactions } from './split-transactions.ts'
 import { peerText } from './wait.ts'
@@ -26,17 +26,17 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Mirror Status', key: 'mirror_status', value: row => row.mirror.mirror_status },
   { heading: 'Mirror Topic Error', key: 'mirror_topic_error', value: row => row.mirror.mirror_topic_error },
   {
-    heading: 'Status Time (ms)',
+    heading: 'Since (UTC)',
     key: 'status_time_ms',
     value: row => row.mirror.state_time_ms,
-    onScreen: { heading: 'Since (UTC)', text: row => dateText(row.mirror.state_time_ms) },
+    text: row => dateText(row.mirror.state_time_ms),
   },
   { heading: 'Partition', key: 'partition', value: row => row.lag?.partition },
   {
     heading: 'Partition Mirror Lag',
     key: 'partition_mirror_lag',
     value: row => row.lag?.lag,
-    onScreen: { text: row => lagText(row.mirror, row.lag?.lag, grouped) },
+    text: row => lagText(row.mirror, row.lag?.lag, grouped),
   },
   {
     heading: 'Last Source Fetch Offset',
@@ -73,7 +73,7 @@ const TRAFFIC: Column<Row> = {
 const RETENTION: Column<Row> = { heading: 'Retention', key: 'retention', value: row => ({ ...row.mirror.retention }) }
 
 const HEALTH: readonly Column<Row>[] = [
-  { heading: 'Health', key: 'health', value: row => mirrorHealthOf(row.mirror).health },
+  { heading: 'Health', key: 'health', value: row => row.mirror.health },
   { heading: 'Reasons', key: 'health_reasons', value: row => structuredClone(row.mirror.health_reasons) },
 ]
 
@@ -82,7 +82,7 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   const lags = mirror.mirror_lags.toSorted((a, b) => a.partition - b.partition)
   const rows: Row[] = lags.length === 0 ? [{ mirror, lag: undefined }] : lags.map(lag => ({ mirror, lag }))
   const columns = mirror.stranded?.records ? [...COLUMNS, STRANDED] : [...COLUMNS]
-  if (context.format === 'human' && context.terminal.outIsScreen) columns.push(TIME_LAG)
+  if (context.format === 'human') columns.push(TIME_LAG)
   if (mirror.catch_up && context.format !== 'human') columns.push(CATCH_UP)
   if (mirror.produce_traffic && context.format !== 'human') columns.push(TRAFFIC)
   if (mirror.retention && context.format !== 'human') columns.push(RETENTION)
@@ -93,20 +93,17 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
     context.terminal.out('\n')
     printText(context.terminal, text)
   }
-  const { health, reasons } = mirrorHealthOf(mirror)
-  if (health !== undefined) {
-    context.terminal.out('\n')
-    const isCopying = context.terminal.outIsScreen && isCatchingUp(reasons, mirror.catch_up)
-    printFacts(context.terminal, [
-      ['Health', isCopying ? `${health} until it has caught up` : health],
-      ...reasons.map(reason => [reason.code, reasonText(reason)] as const),
-    ])
-  }
+  const { health, health_reasons: reasons } = mirror
+  context.terminal.out('\n')
+  printFacts(context.terminal, [
+    ['Health', isCatchingUp(reasons, mirror.catch_up) ? `${health} until it has caught up` : health],
+    ...reasons.map(reason => [reason.code, reasonText(reason)] as const),
+  ])
   const isShown = (text: string): boolean =>
     reasons.some(({ message }) => message.includes(text) || text.includes(message))
   if (mirror.retention) note(`Retention: ${mirror.retention.description}`)
   if (mirror.catch_up) note(`Catch-up: ${catchUpDetails(mirror.catch_up)}`)
-  if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic, durationText))
+  if (mirror.produce_traffic) note(trafficText(mirror.produce_traffic))
   for (const { partition, reason } of lags)
     if (reason !== null && !mirror.reason?.includes(reason) && !isShown(reason))
       note(`Partition ${partition}: ${reason}`)
@@ -129,8 +126,6 @@ export const describeMirror: CommandAction<{ link: string }> = async (context, [
   note(`Allowed actions: ${mirror.allowed_actions.join(', ') || 'nothing'}`)
   for (const [reason, refused] of Map.groupBy(mirror.refused_actions ?? [], each => each.reason))
     note(`Not possible: ${refused.map(({ action }) => action).join(', ')}, because ${reason}.`)
-  // The reasons are on standard output already. A script that discards it still gets the warning.
-  if (!context.terminal.outIsScreen) warnOfMirrors(context, [mirror])
 }
 
 function reversalText(reversal: NonNullable<MirrorData['reversal']>): string {

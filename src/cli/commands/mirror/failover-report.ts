@@ -87,5 +87,5 @@ export const showFailoverReport: CommandAction<Options> = async (context, _args,
       details: detailsCommand(link),
     })
   printText(context.terminal, `${headline}\n`)
-  printDetails({ ...context, hasScreenColumns: true }, rows, timeMs, false)
+  printDetails(context, rows, timeMs, false)
 }

@@ -14,20 +14,17 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     heading: 'Repeats',
     key: 'repeated_records',
-    value: row => orUnknown(row.repeated_records, grouped),
-    onScreen: {
-      text: row =>
-        orUnknown(row.repeated_records, grouped) +
-        (row.estimated_repeats ? ` + about ${grouped(row.estimated_repeats)}` : ''),
-    },
+    value: row =>
+      orUnknown(row.repeated_records, grouped) +
+      (row.estimated_repeats ? ` + about ${grouped(row.estimated_repeats)}` : ''),
   },
   { heading: 'State', key: 'state', value: row => row.state },
   { heading: 'Reason', key: 'reason', value: row => row.reason },
 ]
 
-/** Prints nothing without synced groups, or if the node is too old to report them. */
+/** Prints nothing without synced groups. */
 export function printGroupAges(context: CommandContext, results: readonly AlterRow[]): void {
-  const rows = results.flatMap(({ mirror_topic_name: topic, group_offsets: groups = [] }) =>
+  const rows = results.flatMap(({ mirror_topic_name: topic, group_offsets: groups }) =>
     groups.map(group => ({ ...group, topic })),
   )
   if (rows.length === 0) return

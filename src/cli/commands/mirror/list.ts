@@ -2,7 +2,7 @@
 
 import { durationText } from '../../../core/duration-text.ts'
 import type { MirrorData } from '../../../rest/schemas/mirrors.ts'
-import { isCatchingUp, lagOf, mirrorHealthOf } from '../../../rest/text/health-text.ts'
+import { isCatchingUp } from '../../../rest/text/health-text.ts'
 import { recordRateText } from '../../../rest/text/traffic-text.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
@@ -10,14 +10,15 @@ import { type Column, printRows } from '../../output.ts'
 import { dateText, grouped, orUnknown } from '../../words.ts'
 import { warnOfCreations, warnOfMirrors, warnOfUnfenced } from '../mirror-warnings.ts'
 
-const COLUMNS: readonly Column<MirrorData>[] = [
+/** The fields of JSON and YAML, which have the names that Confluent's CLI uses. */
+const FIELDS: readonly Column<MirrorData>[] = [
   { heading: 'Link Name', key: 'link_name', value: mirror => mirror.link_name },
   { heading: 'Mirror Topic Name', key: 'mirror_topic_name', value: mirror => mirror.mirror_topic_name },
   { heading: 'Source Topic Name', key: 'source_topic_name', value: mirror => mirror.source_topic_name },
   { heading: 'Mirror Status', key: 'mirror_status', value: mirror => mirror.mirror_status },
   { heading: 'Status Time (ms)', key: 'status_time_ms', value: mirror => mirror.state_time_ms },
   { heading: 'Num Partition', key: 'num_partition', value: mirror => mirror.num_partitions },
-  { heading: 'Max Per Partition Mirror Lag', key: 'max_per_partition_mirror_lag', value: maxLag },
+  { heading: 'Max Per Partition Mirror Lag', key: 'max_per_partition_mirror_lag', value: mirror => mirror.max_lag },
 ]
 
 const STRANDED: Column<MirrorData> = {
@@ -40,21 +41,20 @@ function trafficColumn(heading: string, key: keyof NonNullable<MirrorData['produ
   }
 }
 
-const HEALTH: Column<MirrorData> = { heading: 'Health', key: 'health', value: mirror => mirrorHealthOf(mirror).health }
+const HEALTH: Column<MirrorData> = { heading: 'Health', key: 'health', value: mirror => mirror.health }
 const REASONS: Column<MirrorData> = {
   heading: 'Reasons',
   key: 'health_reasons',
   value: mirror => mirror.health_reasons,
 }
 
-/** Piped output keeps `COLUMNS`, which scripts parse. */
-const SCREEN_COLUMNS: readonly Column<MirrorData>[] = [
+const COLUMNS: readonly Column<MirrorData>[] = [
   { heading: 'Link', key: 'link', fit: 'section', value: mirror => mirror.link_name },
   { heading: 'Mirror Topic', key: 'topic', fit: 'name', value: mirror => mirror.mirror_topic_name },
   { heading: 'Status', key: 'status', value: statusText },
   { heading: 'Since (UTC)', key: 'since', fit: 3, value: mirror => dateText(mirror.state_time_ms).slice(0, -3) },
   { heading: 'Partitions', key: 'partitions', fit: 2, value: mirror => mirror.num_partitions },
-  lagColumn('Max Lag', maxLag, grouped),
+  lagColumn('Max Lag', mirror => mirror.max_lag, grouped),
   lagColumn('Time Lag', mirror => mirror.lag_ms, durationText),
 ]
 
@@ -79,8 +79,7 @@ export const lagText = (mirror: MirrorData, lag: number | null | undefined, text
 
 /** Adds the health unless the status already shows the fault. */
 function statusText(mirror: MirrorData): string {
-  const { health, reasons } = mirrorHealthOf(mirror)
-  const status = mirror.mirror_status
+  const { health, health_reasons: reasons, mirror_status: status } = mirror
   if (isCatchingUp(reasons, mirror.catch_up)) return `${status} (CATCHING UP)`
   return reasons.length === 0 || /FAILED|UNAVAILABLE/.test(status) ? status : `${status} (${health})`
 }
@@ -98,21 +97,12 @@ export const listMirrors: CommandAction<Options> = async (context, _args, { link
   if (context.format === 'human') await warnOfCreations(context, link)
 }
 
-function columnsOf({ format, terminal }: CommandContext, mirrors: readonly MirrorData[]): Column<MirrorData>[] {
+function columnsOf({ format }: CommandContext, mirrors: readonly MirrorData[]): Column<MirrorData>[] {
   const optional = [
     ...(mirrors.some(mirror => mirror.stranded?.records) ? [STRANDED] : []),
     ...(mirrors.some(mirror => mirror.produce_traffic) ? TRAFFIC : []),
   ]
-  if (format !== 'human') return [...COLUMNS, ...optional, HEALTH, REASONS]
-  if (terminal.outIsScreen) {
-    const isPrefixed = mirrors.some(mirror => mirror.source_topic_name !== mirror.mirror_topic_name)
-    return [...SCREEN_COLUMNS, ...optional, ...(isPrefixed ? [SOURCE_TOPIC] : [])]
-  }
-  const hasFaults = mirrors.some(mirror => mirrorHealthOf(mirror).reasons.length > 0)
-  return [...COLUMNS, ...optional, ...(hasFaults ? [HEALTH] : [])]
-}
-
-/** The worst partition; null if unknown. */
-export function maxLag(mirror: MirrorData): number | null {
-  return lagOf(mirror, 'max_lag')
+  if (format !== 'human') return [...FIELDS, ...optional, HEALTH, REASONS]
+  const isPrefixed = mirrors.some(mirror => mirror.source_topic_name !== mirror.mirror_topic_name)
+  return [...COLUMNS, ...optional, ...(isPrefixed ? [SOURCE_TOPIC] : [])]
 }

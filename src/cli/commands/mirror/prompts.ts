@@ -21,9 +21,9 @@ const failover: Prompt = (rows, { link, keepRetention }) => {
   // A topic that is only about to become a mirror has no partition rows.
   const mirrors = rows.filter(row => row.partitions.length > 0)
   const others = rows.length - mirrors.length
-  const ageMs = rows.flatMap(row => row.group_offsets ?? []).reduce((max, group) => Math.max(max, group.age_ms ?? 0), 0)
-  const repeats = sum(rows.flatMap(row => row.group_offsets ?? []).map(group => group.repeated_records ?? 0))
-  const estimate = sum(rows.flatMap(row => row.group_offsets ?? []).map(group => group.estimated_repeats ?? 0))
+  const ageMs = rows.flatMap(row => row.group_offsets).reduce((max, group) => Math.max(max, group.age_ms ?? 0), 0)
+  const repeats = sum(rows.flatMap(row => row.group_offsets).map(group => group.repeated_records ?? 0))
+  const estimate = sum(rows.flatMap(row => row.group_offsets).map(group => group.estimated_repeats ?? 0))
   const transactions = sum(mirrors.map(row => row.open_transactions))
   return [
     mirrors.length > 0 &&

@@ -4,7 +4,6 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AlterMirrorsOptions } from '../../../admin/admin-client.ts'
-import { RestFailure } from '../../../admin/rest-failure.ts'
 import { retryWhileAway } from '../../../admin/retry-while-away.ts'
 import type { TopicSelection } from '../../../admin/topic-selection.ts'
 import { listed } from '../../../core/listed.ts'
@@ -196,15 +195,7 @@ class Run {
     const { request, timeoutMs = 0 } = this.#recopy
     for (const name of namesOf(pending)) this.unreplaced.add(name)
     const send = (): Promise<AlterRow[]> => request({ awaitExport: true }, namesOf(pending))
-    try {
-      return await (timeoutMs > 0
-        ? retryWhileAway(send, { deadlineMs: performance.now() + timeoutMs, signal })
-        : send())
-    } catch (error) {
-      if (error instanceof RestFailure && error.message.includes('"await_export"'))
-        return await unfenced(this.#recopy, pending)
-      throw error
-    }
+    return await (timeoutMs > 0 ? retryWhileAway(send, { deadlineMs: performance.now() + timeoutMs, signal }) : send())
   }
 
   async #replace(diverged: readonly AlterRow[], signal: AbortSignal): Promise<void> {
@@ -231,13 +222,6 @@ class Run {
     for (const row of rows) this.#rows.set(row.mirror_topic_name, row)
     for (const name of namesOf(accepted(rows))) this.unreplaced.delete(name)
   }
-}
-
-/** A node of 0.5.0 cannot fence a topic for its export. It refuses to replace a topic that has grown since the preview. */
-async function unfenced({ request, timeoutMs }: Recopy, preview: readonly AlterRow[]): Promise<AlterRow[]> {
-  const resuming = namesOf(preview.filter(row => !row.recopy))
-  const resumed = resuming.length > 0 ? await request({ retryTimeoutMs: timeoutMs }, resuming) : []
-  return [...preview.filter(row => row.recopy), ...resumed]
 }
 
 function warnOfUnreplaced(context: CommandContext, topics: readonly string[]): void {

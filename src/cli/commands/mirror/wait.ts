@@ -8,7 +8,6 @@ import type { CommandContext } from '../../context.ts'
 import { Interrupted, PartlyFailed } from '../../failure.ts'
 import { ProgressLines } from '../../progress-lines.ts'
 import { counted, grouped } from '../../words.ts'
-import { maxLag } from './list.ts'
 
 interface Goal {
   readonly link: string
@@ -79,7 +78,7 @@ async function followUntil(
 function progressText(mirror: MirrorData | undefined, action: MirrorAction): string {
   if (!mirror) return action === 'failover' ? 'an ordinary topic' : 'gone'
   const status = mirror.mirror_status
-  const lag = maxLag(mirror)
+  const lag = mirror.max_lag
   const behind = mirror.mirror_status.startsWith('PENDING') && lag !== null && lag > 0 ? ` lag ${grouped(lag)}` : ''
   const own = `${status}${behind}${mirror.reason === null ? '' : ` (${mirror.reason})`}`
   return mirror.reversal ? `${own}; remote cluster: ${peerText(mirror.reversal)}` : own

@@ -2,7 +2,7 @@
 import type { NodeData, NodeDataList } from '../../../rest/schemas/clusters.ts'
 import type { CommandAction } from '../../command-row.ts'
 import type { CommandContext } from '../../context.ts'
-import { type Column, printRows, showsScreenColumns } from '../../output.ts'
+import { type Column, printRows } from '../../output.ts'
 import { byteText } from '../../words.ts'
 
 const TRAFFIC: Column<NodeData> = {
@@ -36,11 +36,8 @@ const yes = (value: boolean) => (value ? 'yes' : 'no')
 export const listNodes: CommandAction = async context => {
   const { terminal, format, rest } = context
   const { data: nodes } = await rest.get<NodeDataList>('/nodes', { query: { include_traffic: true } })
-  // Scripts find the columns of piped output by position, and the last one is free text.
-  const isPiped = format === 'human' && !showsScreenColumns(context)
-  // Scripts expect piped output to begin with the headings.
-  if (format === 'human') terminal[terminal.outIsScreen ? 'out' : 'err'](`Cluster ID: ${await rest.clusterId()}\n`)
-  printRows(context, nodes, { columns: COLUMNS.filter(column => !isPiped || column !== TRAFFIC), empty: 'No nodes.' })
+  if (format === 'human') terminal.out(`Cluster ID: ${await rest.clusterId()}\n`)
+  printRows(context, nodes, { columns: COLUMNS, empty: 'No nodes.' })
 }
 
 export async function readNodes({ rest }: CommandContext): Promise<readonly NodeData[]> {

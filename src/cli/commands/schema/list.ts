@@ -14,7 +14,7 @@ const COLUMNS: readonly Column<LinkSubjectData>[] = [
     key: 'destination_subject',
     fit: 1,
     value: row => row.destination_subject,
-    onScreen: { text: row => (row.destination_subject === row.subject ? '' : (row.destination_subject ?? '')) },
+    text: row => (row.destination_subject === row.subject ? '' : (row.destination_subject ?? '')),
   },
   { heading: 'Mirror Topic', key: 'mirror_topic_name', fit: 2, value: row => row.mirror_topic_name },
   { heading: 'Versions', key: 'version_count', value: row => row.version_count },
@@ -35,6 +35,6 @@ export const listSubjects: CommandAction<{ link: string; state?: string }> = asy
   printRows(context, rows, { columns: COLUMNS, empty })
   if (!sync || context.format !== 'human') return
   const time = sync.last_sync_time_ms === null ? 'none' : `${dateText(sync.last_sync_time_ms)} UTC`
-  if (context.terminal.outIsScreen) printText(context.terminal, `\nLast complete sync: ${time}`)
+  printText(context.terminal, `\nLast complete sync: ${time}`)
   if (sync.reason !== null) printWarnings(context, [`The last round has no result: ${sync.reason}`])
 }

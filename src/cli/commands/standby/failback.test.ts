@@ -1,7 +1,6 @@
 /** A failback exports and deletes the new records of the cluster that it chooses, so it must never choose the primary. */
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import { isComplete, previewOf, returnedOf } from './failback.ts'
 
 /** By topic: the status, or the time of a stop. A negative time stands for a topic that was deleted since. */
@@ -47,7 +46,7 @@ test('the operator chooses if each cluster is the primary of a topic', () => {
   equal(chosen({}, { a: 5 }, 'west-id'), 'west')
 })
 
-const stillMirrored = { mirror_topic_name: 'a', error_code: 400, error_message: `${STILL_MIRRORED} (ACTIVE)` }
+const stillMirrored = { mirror_topic_name: 'a', error_code: 400, error_name: 'STILL_MIRRORED' }
 const accepted = { mirror_topic_name: 'a', error_code: null, error_message: null }
 
 function previewed(west: Record<string, string | number>, first: object) {
@@ -65,7 +64,7 @@ test('a failback just after a failover waits until the stop is published', async
 
 test('any other refusal is final', async () => {
   deepEqual(await previewed({ a: 'ACTIVE' }, stillMirrored), [stillMirrored])
-  const other = { ...stillMirrored, error_message: 'it does not exist on this cluster' }
+  const other = { ...stillMirrored, error_name: 'MIRROR_CANNOT_RESTORE' }
   deepEqual(await previewed({ a: 5 }, other), [other])
 })
 

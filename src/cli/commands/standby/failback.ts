@@ -1,7 +1,6 @@
 /** `lockstep failback`: makes the old primary the standby of the cluster that has taken over. */
 import { pause } from '../../../admin/pause.ts'
 import { listed } from '../../../core/listed.ts'
-import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import type { AlterRow, MirrorData } from '../../../rest/schemas/mirrors.ts'
 import { type Cause, causesOf } from '../../../rest/text/protection-text.ts'
 import type { CommandAction } from '../../command-row.ts'
@@ -147,7 +146,7 @@ export const failback: CommandAction<Options> = async (context, _args, options) 
 
 /** Timestamps alone would miss consumers, and producers that use event time. */
 async function signOfUse(side: Side, primary: Side, rows: readonly AlterRow[]): Promise<string | undefined> {
-  const written = rows.flatMap(row => (row.warning_codes?.includes('STILL_WRITTEN') ? row.mirror_topic_name : []))
+  const written = rows.flatMap(row => (row.warning_codes.includes('STILL_WRITTEN') ? row.mirror_topic_name : []))
   if (written.length > 0)
     return `Since the failover, clients have written to ${listed(written, 3)} on ${sideText(side)}`
   // An interrupted run has made the choice.
@@ -155,7 +154,7 @@ async function signOfUse(side: Side, primary: Side, rows: readonly AlterRow[]): 
   const topics = new Set(rows.map(row => row.mirror_topic_name))
   const { data } = await primary.context.admin.describeFailover(primary.link.link_name)
   const failedOver = data.filter(row => topics.has(row.mirror_topic_name))
-  const wasLost = failedOver.some(row => row.warning_codes?.includes('LAG_OUTDATED'))
+  const wasLost = failedOver.some(row => row.warning_codes.includes('LAG_OUTDATED'))
   return failedOver.length > 0 && !wasLost ? `${sideText(side)} still responded during the failover` : undefined
 }
 
@@ -181,8 +180,8 @@ const keptText = (side: Side, gone: readonly AlterRow[]): string =>
  * just after a failover it refuses the topics whose stop is not published yet.
  */
 export async function previewOf(side: Side, other: Half | undefined, send: Request): Promise<AlterRow[]> {
-  const isOutdated = ({ mirror_topic_name: topic, error_message: message }: AlterRow): boolean =>
-    other?.mirrors.get(topic)?.mirror_status === 'STOPPED' && message?.includes(STILL_MIRRORED) === true
+  const isOutdated = ({ mirror_topic_name: topic, error_name: name }: AlterRow): boolean =>
+    other?.mirrors.get(topic)?.mirror_status === 'STOPPED' && name === 'STILL_MIRRORED'
   const deadlineMs = performance.now() + FIRST_READ_MS
   let rows: AlterRow[] = []
   for (; performance.now() < deadlineMs; await pause(POLL_MS, undefined)) {

@@ -197,7 +197,7 @@ function report(side: Side, outcome: Outcome, { details }: Options, failsOnRefus
       topics: rows,
     })
   } else if (details) {
-    printDetails({ ...context, hasScreenColumns: true }, rows, timeMs, result === 'DRY_RUN')
+    printDetails(context, rows, timeMs, result === 'DRY_RUN')
     context.terminal.out(`\n${headline}\n${next}\n`)
   } else {
     const peer = endpoint.isPeer ? ` --context ${shellWord(endpoint.flags.context ?? '')}` : ''

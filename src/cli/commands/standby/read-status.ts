@@ -158,7 +158,7 @@ function atPrimary({ sides }: Pair, cause: StatusCause): StatusCause[] {
     return [...OF_OUTAGE, 'STRANDED_RECORDS'].includes(cause.code) && sides.some(isFailbackDue) ? [] : [cause]
   if (!isSourceSound(standby.link)) return []
   // The standby's nodes and the way back usually share a user, whose rotated password would get two entries.
-  const isRefused = standby.link.health_reasons?.some(({ code }) => code === 'CREDENTIALS_REFUSED')
+  const isRefused = standby.link.health_reasons.some(({ code }) => code === 'CREDENTIALS_REFUSED')
   if (isRefused && [...OF_OUTAGE, 'TASK_FAILING'].includes(cause.code)) return []
   const remedy = cause.code === 'SOURCE_UNAVAILABLE' ? "Check the network path to the standby's brokers." : cause.remedy
   return [{ ...cause, protection: 'AT_RISK', title: `At the primary: ${cause.title}`, remedy }]

@@ -1,5 +1,5 @@
 /**
- * Where an export's records come from. Its path is `TOPIC-TIME/PARTITION/OFFSET.log` in every release. A recopy also
+ * Where an export's records come from. Its path is `TOPIC-TIME/PARTITION/OFFSET.log`. A recopy also
  * writes `OFFSET.json`, with what the path cannot say.
  */
 import { readdir, readFile } from 'node:fs/promises'

@@ -19,8 +19,7 @@ export const updateTopic: CommandAction<UpdateOptions & Acceptance & { link?: st
   const { changes, origins } = configChanges(options)
   if (options.link !== undefined) await context.admin.describeMirror(options.link, name)
   const body = { ...updateBody(changes), validate_only: options.dryRun, accept: options.accept }
-  // Nodes of earlier releases return no report.
-  const request = context.admin.rest.post<LinkReport | undefined>(`${topicPath(name)}/configs:alter`, {
+  const request = context.admin.rest.post<LinkReport>(`${topicPath(name)}/configs:alter`, {
     body,
     query: { report: true },
   })
@@ -28,7 +27,7 @@ export const updateTopic: CommandAction<UpdateOptions & Acceptance & { link?: st
   printReport(context, {
     lines: [`${isDry ? '[DRY RUN] Would update' : 'Updated'} topic "${name}".`],
     data: { topic_name: name, dry_run: isDry },
-    warnings: report?.warnings,
-    codes: report?.warning_codes,
+    warnings: report.warnings,
+    codes: report.warning_codes,
   })
 }

@@ -99,7 +99,7 @@ async function recordIntent(context: Context, id: MirrorId, plan: Plan): Promise
   if (!isRecorded) throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason: 'the restore was cancelled' })
 }
 
-/** A policy may refuse the name of the validation, so only a refusal of the replication factor counts. */
+/** A policy may refuse the name of the validation, so only a refusal of the replication factor counts. A policy has one code for all its rules, so only its text names the factor. */
 async function assertReplicable(
   { admin }: Context,
   { mirrorTopic, replicationFactor }: MirrorCreationRecord,
@@ -118,7 +118,7 @@ async function assertPermitted(
 ): Promise<void> {
   const request = { name: mirrorTopic, partitions: 1, replicationFactor, configs: new Map() }
   const result = await admin().createTopic(request, { validateOnly: true })
-  if (result.ok || !result.message.includes('lacks CREATE')) return
+  if (result.ok || !result.isDenied) return
   const reason = `the cluster would refuse its new copy, because ${result.message}`
   throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason })
 }

@@ -6,7 +6,6 @@
 import { mapBounded } from '../../../core/async/bounded-work.ts'
 import type { Phase } from '../../../core/async/phases.ts'
 import { durationText } from '../../../core/duration-text.ts'
-import { STILL_MIRRORED } from '../../../core/vocabulary/mirror-actions.ts'
 import { coded, type Warning } from '../../../core/vocabulary/warnings.ts'
 import type { RecopyView } from '../../api/engine-api.ts'
 import { linkError } from '../../api/errors.ts'
@@ -78,7 +77,7 @@ interface RestoreSubject {
   readonly hasHangingTransaction?: boolean
 }
 
-/** Changes nothing. Throws MIRROR_CANNOT_RESTORE, SOURCE_NOT_AVAILABLE or MIRROR_LOOP. */
+/** Changes nothing. Throws MIRROR_CANNOT_RESTORE, STILL_MIRRORED, SOURCE_NOT_AVAILABLE or MIRROR_LOOP. */
 export async function planRestore(
   context: Context,
   link: LinkRecord,
@@ -102,7 +101,7 @@ export async function planRestore(
     const view = await status.newest()
     const peer = peerOf(view, link, clusterId)
     if (peer.kind === 'problem') throw peer.why === 'failed' ? notRead(link, peer.message) : refuse(peer.message)
-    assertPromoted(peer.contents, link, { topic: sourceTopic, refuse })
+    assertPromoted(peer.contents, link, sourceTopic)
     const { chain, warnings: unchecked } = checkedChain(view, { link, sourceTopic, mirrorTopic: name, clusterId })
     const limits = recordedEnds(context, link, { topic, sourceTopic, contents: peer.contents })
     // A client can create the topic again after its deletion. A recopy then exports all of it.
@@ -279,12 +278,8 @@ function localTopic(
 }
 
 /** The remote topic must not be a running mirror. Two topics that mirror each other would have no writer. */
-function assertPromoted(
-  contents: StatusContents,
-  link: LinkRecord,
-  { topic, refuse }: { readonly topic: SourceTopic; readonly refuse: Refuse },
-): void {
+function assertPromoted(contents: StatusContents, link: LinkRecord, topic: SourceTopic): void {
   const mirror = contents.mirrorsNamed(topic.name).find(({ linkId }) => linkId === link.linkId)
   if (mirror && mirror.topicId === topic.topicId && isMirroring(mirror))
-    throw refuse(`${STILL_MIRRORED} (${mirror.state}): promote it or fail it over there first`)
+    throw linkError('STILL_MIRRORED', { topic: topic.name, state: mirror.state })
 }

@@ -76,19 +76,19 @@ test('a slice takes one read if that is full, and the size is never below that o
 })
 
 test('an empty topic costs nothing', async () => {
-  match(statement({ sample: await sampleOf([0], () => []) }), /can be exact: .* about 0 bytes per replica\.$/)
+  match(statement({ sample: await sampleOf([0], () => []) }), /can be exact: .* about 0 B per replica\.$/)
 })
 
 test('the cost of start offsets is bound by the largest partition, and by the brokers', () => {
-  match(statement({ startOffsets: [1e9] }), /1,000,000,000 fillers.* about 1 min 40 s and 1,390 MB per replica/)
-  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 16 min 40 s and 42 GB per replica/)
+  match(statement({ startOffsets: [1e9] }), /1,000,000,000 fillers.* about 1 min 40 s and 1.39 GB per replica/)
+  match(statement({ startOffsets: Array(30).fill(1e9) }), /about 16 min 40 s and 41.7 GB per replica/)
 })
 
 test('the cost of gaps depends on the filler', () => {
-  match(statement({ sample: sparse }), /with markers takes about 13 h 53 min and 78 GB/)
+  match(statement({ sample: sparse }), /with markers takes about 13 h 53 min and 78.0 GB/)
   match(statement({ sample: sparse }, { policy: { gaps: 'transactions', tombstones: false } }), /about 136 d 3 h/)
   const policy = { gaps: 'markers', tombstones: true } as const
-  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 11 min 55 s and 3 GB/)
+  match(statement({ sample: sparse, isCompacted: true }, { policy }), /tombstones takes about 11 min 55 s and 2.30 GB/)
 })
 
 test('many small gaps take longer at a distant destination', () => {

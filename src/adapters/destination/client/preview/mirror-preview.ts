@@ -1,4 +1,6 @@
 /** The statement of a dry run: whether a mirror can be exact, and what its first copy costs the destination. */
+import { byteText } from '../../../../core/byte-text.ts'
+import { grouped } from '../../../../core/counted.ts'
 import { durationText } from '../../../../core/duration-text.ts'
 import { coded, type Warning } from '../../../../core/vocabulary/warnings.ts'
 import type { FillPolicy } from '../append/writer-ports.ts'
@@ -42,7 +44,7 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): Warnin
   if (remedy !== undefined && sample.gapOffsets > 0)
     return coded(
       'MIRROR_PREVIEW',
-      `"${topic}" cannot be exact. About ${counted(sample.gapOffsets)} of its source offsets have no committed ` +
+      `"${topic}" cannot be exact. About ${grouped(sample.gapOffsets)} of its source offsets have no committed ` +
         `record, and the mirror would fail at the first of them. ${remedy}.`,
     )
   const verdict =
@@ -60,7 +62,7 @@ export function previewCopy(copy: PlannedCopy, abilities: FillAbilities): Warnin
   ]
   if (copy.isBrief && remedy === undefined && costs.length === 0) return []
   const basis = sample.isComplete ? '' : ', estimated from a sample'
-  const statement = `${verdict} Its records take about ${size(sample.bytes)} per replica${basis}.`
+  const statement = `${verdict} Its records take about ${byteText(sample.bytes)} per replica${basis}.`
   return [
     ...coded(remedy === undefined ? 'MIRROR_EXACT' : 'MIRROR_PREVIEW', statement),
     ...coded('MIRROR_PREVIEW', costs.length > 0 && `Mirror topic "${topic}": ${costs.join(' ')}`),
@@ -114,32 +116,20 @@ export function gapFill(
   return { fillers: 'markers', seconds: markerSeconds + (gaps * largestShare * gapMs) / 1000, bytes }
 }
 
-const costText = ({ seconds, bytes }: FillCost): string => `about ${duration(seconds)} and ${size(bytes)} per replica`
+const costText = ({ seconds, bytes }: FillCost): string =>
+  `about ${duration(seconds)} and ${byteText(bytes)} per replica`
 
 const startCost = (startOffsets: readonly number[], abilities: FillAbilities): string =>
-  `Reaching its start offsets takes ${counted(sum(startOffsets))} fillers, which are then deleted: ` +
+  `Reaching its start offsets takes ${grouped(sum(startOffsets))} fillers, which are then deleted: ` +
   `${costText(startFill(startOffsets, abilities))}. Start consumers afterwards.`
 
 function gapCost(copy: PlannedCopy, abilities: FillAbilities): string {
   const { gapOffsets, gaps } = copy.sample
   const { fillers, ...cost } = gapFill(copy, abilities)
-  const text = `Filling about ${counted(gapOffsets)} offsets in ${counted(gaps)} offset gaps with ${fillers} takes ${costText(cost)}.`
+  const text = `Filling about ${grouped(gapOffsets)} offsets in ${grouped(gaps)} offset gaps with ${fillers} takes ${costText(cost)}.`
   return fillers === 'tombstones'
     ? `${text} Consumers see them as deletions, and the mirror cannot be stopped, until compaction has removed them.`
     : text
 }
-
-const counted = (value: number): string => value.toLocaleString('en-US')
-
-function scaled(value: number, units: readonly (readonly [string, number])[]): string {
-  const [unit, factor] = units.findLast(([, least]) => value >= 2 * least) ?? units[0] ?? ['', 1]
-  return `${counted(Math.ceil(value / factor))} ${unit}`
-}
-
-const size = (bytes: number): string =>
-  scaled(
-    bytes,
-    ['bytes', 'kB', 'MB', 'GB', 'TB'].map((unit, power) => [unit, 1000 ** power]),
-  )
 
 const duration = (seconds: number): string => durationText(Math.ceil(seconds) * 1000)

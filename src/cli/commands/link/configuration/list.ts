@@ -13,7 +13,7 @@ interface Row {
 
 const COLUMNS: readonly Column<Row>[] = [
   { heading: 'Config Name', key: 'config_name', fit: 'name', value: row => row.name },
-  { heading: 'Config Value', key: 'config_value', value: row => row.value, onScreen: { text: valueText } },
+  { heading: 'Config Value', key: 'config_value', value: row => row.value, text: valueText },
   { heading: 'Read-Only', key: 'read_only', fit: 3, value: row => row.readOnly },
   { heading: 'Sensitive', key: 'sensitive', fit: 2, value: row => row.sensitive },
   { heading: 'Source', key: 'source', fit: 4, value: row => row.source },

@@ -21,20 +21,20 @@ export const updateLinkConfiguration: CommandAction<UpdateOptions & SelectionOpt
   })
   const request = context.admin.alterLinkConfigs(link, changes, { validateOnly: isDry, accept: options.accept })
   const report = await locating(origins, request)
-  const cleared = report?.cleared_configs ?? []
+  const cleared = report.cleared_configs ?? []
   printReport(context, {
     lines: [
       `${isDry ? '[DRY RUN] Would update' : 'Updated'} cluster link "${link}".`,
-      ...(report?.is_connected ? ['A connection with the new properties works.'] : []),
+      ...(report.is_connected ? ['A connection with the new properties works.'] : []),
       ...cleared.map(name => `Cleared "${name}", because its feature was disabled.`),
     ],
     data: {
       link_name: link,
       dry_run: isDry,
       cleared_configs: cleared,
-      ...(report?.is_connected !== undefined && { is_connected: report.is_connected }),
+      ...(report.is_connected !== undefined && { is_connected: report.is_connected }),
     },
-    warnings: report?.warnings,
-    codes: report?.warning_codes,
+    warnings: report.warnings,
+    codes: report.warning_codes,
   })
 }
