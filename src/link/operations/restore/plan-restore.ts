@@ -20,7 +20,7 @@ import {
 } from '../../mirror/partition/truncation-offset.ts'
 import type { DestinationTopic, SourceTopic } from '../../ports/index.ts'
 import { checkedChain } from '../../remote/status/chain-rules.ts'
-import { peerOf } from '../../remote/status/peer-link.ts'
+import { peerOf, supportedPeer } from '../../remote/status/peer-link.ts'
 import type { MirrorChain } from '../../remote/status/source-chain.ts'
 import type { StatusContents } from '../../remote/status/status-contents.ts'
 import { isMirroring } from '../../remote/status/status-records.ts'
@@ -99,7 +99,7 @@ export async function planRestore(
     const [sourceTopic] = await source.describeTopics([name])
     if (!sourceTopic) throw linkError('SOURCE_TOPIC_NOT_FOUND', { topic: name, link: link.name })
     const view = await status.newest()
-    const peer = peerOf(view, link, clusterId)
+    const peer = supportedPeer(peerOf(view, link, clusterId))
     if (peer.kind === 'problem') throw peer.why === 'failed' ? notRead(link, peer.message) : refuse(peer.message)
     assertPromoted(peer.contents, link, sourceTopic)
     const { chain, warnings: unchecked } = checkedChain(view, { link, sourceTopic, mirrorTopic: name, clusterId })
