@@ -107,7 +107,12 @@ export class SimulatedNode {
       if (clock.isKilled) return
       this.links = links
       const { statusTopic } = settings.client
-      this.application = clientApplication(links, { ...connected, statusTopic, version: '', restUrl: () => this.url })
+      this.application = clientApplication(links, {
+        ...connected,
+        statusTopic,
+        version: '1.2.3',
+        restUrl: () => this.url,
+      })
       await links.members.start(this.url)
       void links.engine.start()
     } catch (error) {

@@ -20,7 +20,11 @@ import type { SiteName } from '../failback/plan.ts'
 import type { Site, Sites } from '../failback/sites.ts'
 import type { VirtualTime } from '../virtual-time.ts'
 
-type Response = { readonly statusCode: number; readonly rawPayload: Buffer }
+type Response = {
+  readonly statusCode: number
+  readonly rawPayload: Buffer
+  readonly headers?: http.OutgoingHttpHeaders
+}
 
 /** Building the routes is slow, so all histories share them. The routes read their context at each request. */
 async function restServer(): Promise<{ context: RestContext; app: FastifyInstance }> {
@@ -90,8 +94,10 @@ export class Terminals {
       timer.cancel()
       request.emit(event, value)
     }
-    const respond = ({ statusCode, rawPayload }: Response): void =>
-      finish('response', Object.assign(Readable.from([rawPayload]), { statusCode }))
+    const respond = ({ statusCode, rawPayload, headers = {} }: Response): void => {
+      const headersDistinct = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value].flat()]))
+      finish('response', Object.assign(Readable.from([rawPayload]), { statusCode, headersDistinct }))
+    }
     const destroy = (error: unknown): void => finish('error', error)
     const timer = sites.time.after(timeout, () => request.emit('timeout'))
     const end = (payload: string | undefined): void => {
