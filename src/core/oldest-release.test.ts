@@ -1,3 +1,4 @@
+/** Which releases may run beside this one. */
 import { equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OLDEST_RELEASE, releaseProblem, UNNAMED_RELEASE } from './oldest-release.ts'

@@ -1,3 +1,4 @@
+/** A joined node checks the releases of the other nodes before it starts. */
 import { deepEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { javaBroker, joinedImage, lockstepBroker } from '../../broker/metadata/fakes/joined-images.ts'

@@ -1,3 +1,4 @@
+/** The stored forms of a link's record. */
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { sampleLink } from '../../fakes/sample-records.ts'

@@ -14,6 +14,7 @@ export const UNDRAWN_OF_NODES: Undrawn = {
   'They decide who may connect or act.': [
     [/^(ssl|sasl|security|config\.providers|org\.apache)\.|^rest\.(?!.*listeners)/, 38],
     [/^lockstep\.(bootstrap|secret|tls|schema)\./, 4],
+    'lockstep.link.allowed.identities',
     'allow.everyone.if.no.acl.found',
     'authorizer.class.name',
     'super.users',
