@@ -46,3 +46,8 @@ test('the repeated records do not hide what a job skips from its checkpoint', ()
     '48 records that fraud had committed. From its own checkpoint, fraud would skip 252 new records instead.',
   )
 })
+
+test('a group without counts repeats an unknown number, as a link coordinator of 0.6.0 reports it', () => {
+  const group_offsets = [{ group_id: 'billing', state: 'SYNCED', age_ms: 1225, reason: null }] as never
+  deepEqual(failoverSummary([{ ...rowOf('orders', {}), group_offsets }]).repeated, 'An unknown number for billing.')
+})

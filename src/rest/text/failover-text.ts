@@ -71,7 +71,7 @@ function repeatedText(rows: readonly AlterRow[]): string {
     ...new Set(offsets.filter(count).map(offset => offset.group_id)),
   ]
   const rewound = groupsWith(offset => offset.repeated_records)
-  const unknown = groupsWith(({ repeated_records: known, estimated_repeats: more }) => known === null || more === null)
+  const unknown = groupsWith(offset => ![offset.repeated_records, offset.estimated_repeats].every(Number.isFinite))
   const records = counted(sum(offsets.map(offset => offset.repeated_records)), 'record')
   const unstored = rows.flatMap(row => (row.warning_codes.includes('REPORT_INCOMPLETE') ? row.mirror_topic_name : []))
   const skips = counted(sum(offsets.map(offset => offset.checkpoint_skips)), 'new record')
