@@ -15,7 +15,7 @@ export type FenceKind = 'standard' | 'changing' | 'forwarding'
 /** The standard fence's ALLOW ALL and DENY WRITE for `User:*`. An operator can create identical entries. */
 export type FenceAcl = 'allow' | 'deny'
 
-/** Earlier releases read it as a principal that matches no ACL. */
+/** The stored name of a principal's ALLOW entries. It shares a list with principals, and cannot equal one. */
 export const fenceAllowOf = (principal: string): string => `ALLOW ${principal}`
 
 export interface ForwardingFence {

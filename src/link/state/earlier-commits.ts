@@ -8,7 +8,7 @@ import type { DatedCommit, WrittenOffset } from './records/group-offsets-record.
 /** Stands for the time before a group's first commit in a partition. A failover raises it to the log start offset. */
 const NO_COMMIT: DatedCommit = { offset: 0, metadata: '', sinceMs: 0 }
 
-/** The same if the records below `offset` were older than the rewind limit. Earlier releases take it for a commit. */
+/** The same if the records below `offset` were older than the rewind limit. */
 export const noCommitFrom = (offset: number): DatedCommit =>
   offset > 0 ? { offset, metadata: '', sinceMs: 1 } : NO_COMMIT
 

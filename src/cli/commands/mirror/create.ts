@@ -23,7 +23,7 @@ export const createMirror: CommandAction<Options> = async (context, [topic = '']
     validateOnly: dryRun,
   })
   const report = await locating(origins, request)
-  const created = report.mirror_topic_name ?? topic
+  const created = report.mirror_topic_name
   printReport(context, {
     lines: [
       dryRun

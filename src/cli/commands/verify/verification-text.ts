@@ -42,7 +42,7 @@ export function printVerification(context: CommandContext, verification: Verific
       : topic.partitions.map(part => ({ topic, part })),
   )
   printRows(context, rows, { columns: COLUMNS, empty: 'No mirror topic matched.' })
-  const findings = (verification.findings ?? []).map(({ subject, message }) => `${subject}: ${message}`)
+  const findings = verification.findings.map(({ subject, message }) => `${subject}: ${message}`)
   const more = findings.length - FINDINGS_SHOWN
   printWarnings(context, [
     ...findings.slice(0, FINDINGS_SHOWN),

@@ -39,7 +39,7 @@ export const verifyMirrors: CommandAction<Options> = async (context, topics, opt
   const started = await start()
   const result = await context.terminal.interruptible(signal => follow(context, started, { start, signal }))
   printVerification(context, result)
-  const findings = (result.findings ?? []).filter(({ status }) => options.strict && status !== 'INFO')
+  const findings = result.findings.filter(({ status }) => options.strict && status !== 'INFO')
   if (result.outcome === 'EQUAL' && findings.length > 0)
     throw new PartlyFailed(`the records are equal, but the comparison has ${counted(findings.length, 'finding')}`)
   if (result.outcome === 'EQUAL') return

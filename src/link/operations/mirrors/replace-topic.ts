@@ -99,7 +99,10 @@ async function recordIntent(context: Context, id: MirrorId, plan: Plan): Promise
   if (!isRecorded) throw linkError('MIRROR_CANNOT_RESTORE', { topic: mirrorTopic, reason: 'the restore was cancelled' })
 }
 
-/** A policy may refuse the name of the validation, so only a refusal of the replication factor counts. A policy has one code for all its rules, so only its text names the factor. */
+/**
+ * A policy may refuse the name of the validation, so only a refusal of the replication factor counts. A policy has one
+ * code for all its rules, so only its text names the factor.
+ */
 async function assertReplicable(
   { admin }: Context,
   { mirrorTopic, replicationFactor }: MirrorCreationRecord,
