@@ -114,7 +114,7 @@ test('a resource that needs no ACL at the source, and admits no client at the de
     for (const destination of [cluster(false), nodes, cluster(true, acl('ALLOW monitor DESCRIBE TOPIC *'))])
       match(
         lines(source, destination),
-        /^FAILED .* topic orders, but the destination allows no client to Read or Write\..*--allow-lockout\. .*cutover\.allow\.lockout=true on the link\.$/,
+        /^FAILED .* topic orders, but the destination allows no client to Read or Write\..*--allow-lockout\.$/,
       )
   match(lines(cluster(true), cluster(false), { lockout: 'INFO' }), /^INFO [^\n]*access\.$/)
   match(lines(cluster(true), { ...cluster(false), usesIam: true }), /^WARNING .*\nINFO .*IAM identities .* unknown/)

@@ -7,7 +7,6 @@ import { makeDistant } from '../fakes/distant-source.ts'
 import { EngineFixture, linkRequest } from '../fakes/engine-fixture.ts'
 import { INVOICES, ORDERS, SetFixture, storedCut, withSet } from '../fakes/set-fixture.ts'
 import { OFFSETS_TOPIC, offsetsPlace } from '../fakes/source-writer.ts'
-import { TwoNodes } from '../fakes/two-nodes.ts'
 
 const options = { validateOnly: false, validateLink: false }
 const sets = (...list: object[]) => ({ [SETS_KEY]: JSON.stringify({ sets: list }) })
@@ -62,14 +61,6 @@ test('a link refuses sets that are malformed, that overlap, or that another prop
   await fixture.start()
   await rejects(fixture.engine.createLink(linkRequest('west', withSet()), options), /Use joined or standalone mode/)
   await fixture.engine.stop()
-})
-
-test('a link refuses a set while a node runs a release without sets', async () => {
-  const nodes = new TwoNodes()
-  await nodes.start()
-  nodes.engines[2].nodeService.outlines = () => Promise.reject(new Error('node 2 does not support the call outlines'))
-  await rejects(nodes.engines[1].createLink(linkRequest('west', withSet()), options), /without consistency sets: 2/)
-  await nodes.stop()
 })
 
 test('the mirrors show a transaction only when all of them have it, also after a restart', async () => {

@@ -55,7 +55,7 @@ export const UNDRAWN_OF_LINKS: Undrawn = {
     'bootstrap.servers',
   ],
   'They copy ACLs or schemas, and no records.': [[/^(acl|schema)\./, 46]],
-  'It changes only the readiness report.': ['cutover.allow.lockout'],
+  'It changes only the checks of access before a move.': ['cutover.allow.lockout'],
   'They time a request, a retry or a periodic task.': [
     [
       /^availability\.|timeout\.ms$(?<!^(schema|sasl|local|socket)\..*)|^replica\.(fetch\.(min|wait|backoff)|socket\.receive)/,
