@@ -48,7 +48,7 @@ export async function changeAccess(site: AccessSite): Promise<void> {
   await here.call('admin-cluster', { op: 'alter-quotas', user: 'bob', key: 'producer_byte_rate', value })
   await eventually(async () => {
     const text = await report()
-    match(text, /^WARNING groups: User:alice loses Read on the group billing .*remove the DENY/m)
+    match(text, /^FAILED groups: User:alice loses Read on the group billing .*remove the DENY.*ACCESS_LOST/m)
     match(text, /^WARNING User:dave: The user has SCRAM credentials only at the source/m)
     match(text, new RegExp(`^INFO quotas: For user "bob", producer_byte_rate is not set .* ${value} at the dest`, 'm'))
   }, WAIT)
