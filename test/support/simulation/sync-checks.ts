@@ -58,10 +58,16 @@ function* aclProblems(
       yield `the ACL of ${acl.principal} is missing, which link ${name} should have created`
   // Only write blocks have this principal, and CutoverWatch judges their copies.
   const owned = state.ownedAcls(linkId).filter(acl => acl.principal !== 'User:*')
+  // A source that has deleted the link's topics looks like one that has lost its metadata. The link must list the entry.
+  const { everyTopic, topics } = fixture.modelOf(remoteClusterId)
+  const lost = new Set(state.keptAcls(linkId).flatMap(({ acl, isLost }) => (isLost ? aclText(acl) : [])))
+  const seemsLost = (acl: AclBinding): boolean =>
+    everyTopic.size > topics.size && lost.has(aclText(acl)) && withheld.has(JSON.stringify(aclWords(acl)))
   // An ALLOW that the source has dropped stays for the clients of a stopped mirror.
   for (const acl of owned)
     if (
       !wanted.has(aclText(acl)) &&
+      !seemsLost(acl) &&
       !(fixture.cluster.hasAcl(acl) && hasStopped(fixture, state, acl.resourceName, name))
     )
       yield `link ${name} still owns an ACL of ${acl.principal}`
