@@ -4,7 +4,7 @@
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import type { MirrorAction } from '../../../../src/core/vocabulary/mirror-actions.ts'
-import { createAcls, deleteAcls, hasAcl } from '../../../../src/link/fakes/acl-notation.ts'
+import { aclsOf, createAcls, deleteAcls, hasAcl } from '../../../../src/link/fakes/acl-notation.ts'
 import { batchAt } from '../../../../src/link/fakes/engine-fixture.ts'
 import { PRIMARY_HALF, STANDBY_HALF } from '../../../../src/link/fakes/planned-halves.ts'
 import { faultAtRandom, heal } from './peer-actions.ts'
@@ -157,8 +157,10 @@ export class Administration {
   async #act(side: SimulatedPeer, action: MirrorAction): Promise<void> {
     const { fixture } = this.#run
     fixture.note(`${side.name} is asked: ${action}`)
+    // The clients of a primary without any ACL seem to need none.
+    const accept = aclsOf(this.#primary.cluster.cluster).length === 0 ? ['LOCKOUT'] : []
     const rows = await fixture.until(
-      side.cluster.engine.alterMirrors('twin', action, { selection: { pattern: '.*' }, validateOnly: false }),
+      side.cluster.engine.alterMirrors('twin', action, { selection: { pattern: '.*' }, validateOnly: false, accept }),
     )
     ok(rows?.length)
     for (const { errorMessage } of rows) equal(errorMessage, null)
