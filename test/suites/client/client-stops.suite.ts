@@ -124,7 +124,7 @@ after(() => opened.close())
 test('the dry run says that a topic can be exact, and what it costs', async () => {
   const command = 'mirror create app.compacted --link west --dry-run'
   match(await run(command), /Nothing was changed\.\s+Warning: .*timestamp type CreateTime/)
-  match(await run(`${command} -o json`), /app.compacted\\" can be exact.*about \d+ bytes per replica/)
+  match(await run(`${command} -o json`), /app.compacted\\" can be exact.*about \d+ B per replica/)
 })
 
 test('a synced writer is kept out until the promote, which restores the configs and syncs the offsets', async () => {
